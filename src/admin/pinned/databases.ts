@@ -23,11 +23,17 @@ export function missingSetting(info: Info | undefined, highest: number): string 
 
 /** Reads the sections of INFO that this file uses. Returns undefined if the node denies INFO. */
 export const readPinnedInfo = (node: Requester): Promise<Info | undefined> =>
-  readInfo(node, "cluster", "keyspace").catch(ignoreErrorReply);
+  readInfo(node, "cluster", "keyspace", "search").catch(ignoreErrorReply);
 
 /** Returns the key count of each pinned database of which the node has keys. */
 export const pinnedKeysIn = (info: Info | undefined): ReadonlyMap<number, number> =>
   new Map([...keyCountsIn(info)].filter(([database]) => database > 0 && database <= highestPinnedIn(info)));
+
+/** Returns the pinned databases of which the node has search indexes. */
+export const indexedPinnedIn = (info: Info | undefined): number[] =>
+  (info?.get("search_index_databases")?.split(",") ?? [])
+    .map(Number)
+    .filter((database) => database > 0 && database <= highestPinnedIn(info));
 
 /** Returns the number of keys that COUNTKEYSINSLOT omits in database 0. */
 export function pinnedKeysInSlot(info: Info | undefined, slot: number): number {

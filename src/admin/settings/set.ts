@@ -29,7 +29,7 @@ import {
 import { describeChanges, type IfUnchanged, Rollout } from "./rollout.ts";
 import { openServers, type Servers } from "./servers.ts";
 import type { SharedChange } from "./shared.ts";
-import { PINNED_DIRECTIVE, pinnedKeysIn, readPinnedInfo } from "../pinned/databases.ts";
+import { indexedPinnedIn, PINNED_DIRECTIVE, pinnedKeysIn, readPinnedInfo } from "../pinned/databases.ts";
 import { databaseText } from "../pinned/location.ts";
 
 export interface SettingRequest {
@@ -138,12 +138,15 @@ class SettingChange {
     return changes;
   }
 
-  /** A node with such keys could never adopt the cluster's value. */
+  /** A node with keys or search indexes in a pinned database could never adopt the cluster's value. */
   async #requireNoPinnedKeys(changes: readonly NodeChange[]): Promise<void> {
     const found = await this.#rollout.tryEach(changes, "skipped", async ({ server }) => {
-      const databases = Array.from(pinnedKeysIn(await readPinnedInfo(server)), (each) =>
-        databaseText(...each),
-      );
+      const info = await readPinnedInfo(server);
+      const keys = pinnedKeysIn(info);
+      const databases = [
+        ...Array.from(keys, (each) => databaseText(...each)),
+        ...indexedPinnedIn(info).flatMap((each) => (keys.has(each) ? [] : `${each} (search indexes)`)),
+      ];
       return databases.length === 0 ? undefined : `  ${server.address}: ${databases.join(", ")}`;
     });
     if (found.length > 0)

@@ -6,12 +6,18 @@ import { type Draft, subject } from "./draft.ts";
 const indexCountOf = (node: NodeFacts | undefined): number =>
   numberIn(node?.info, "search_number_of_indexes");
 
+/** Only the indexes of database 0 are on all masters. */
+const sharedCountOf = (node: NodeFacts): number =>
+  indexCountOf(node) - numberIn(node.info, "search_number_of_indexes_outside_db0");
+
 export function* checkSearch({ nodes }: DoctorSurvey): Iterable<Draft> {
   const readable = nodes.filter((node) => isWorking(node) && node.info !== undefined);
-  const most = Math.max(0, ...readable.filter(({ masterId }) => masterId === undefined).map(indexCountOf));
-  const expectedOf = ({ masterId }: NodeFacts): number =>
-    masterId === undefined ? most : indexCountOf(readable.find(({ id }) => id === masterId));
-  const lacking = readable.filter((node) => indexCountOf(node) < expectedOf(node));
+  const most = Math.max(0, ...readable.filter(({ masterId }) => masterId === undefined).map(sharedCountOf));
+  const lacking = readable.filter((node) =>
+    node.masterId === undefined
+      ? sharedCountOf(node) < most
+      : indexCountOf(node) < indexCountOf(readable.find(({ id }) => id === node.masterId)),
+  );
   yield {
     id: "indexes-missing",
     severity: "warning",

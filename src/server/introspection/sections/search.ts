@@ -5,6 +5,11 @@ import type { IndexMaintenance } from "../../search/maintenance.ts";
 export function searchFields(maintenance: IndexMaintenance): readonly Field[] {
   const indexes = [...maintenance.all()].filter(({ isStaged }) => !isStaged);
   const databases = [...new Set(indexes.map(({ database }) => database))].toSorted((a, b) => a - b);
+  const outside = indexes.filter(({ database }) => database !== 0).length;
+  const otherFields: Field[] = [
+    ["search_number_of_indexes_outside_db0", outside],
+    ["search_index_databases", databases.join(",")],
+  ];
   const { usedBytes } = maintenance;
   return [
     ["search_number_of_indexes", indexes.length],
@@ -12,8 +17,6 @@ export function searchFields(maintenance: IndexMaintenance): readonly Field[] {
     ["search_number_of_indexes_out_of_memory", indexes.filter(({ isOutOfMemory }) => isOutOfMemory).length],
     ["search_used_memory_indexes", usedBytes],
     ["search_used_memory_indexes_human", humanBytes(usedBytes)],
-    ...(databases.some((database) => database !== 0)
-      ? [["search_index_databases", databases.join(",")] as const]
-      : []),
+    ...(outside > 0 ? otherFields : []),
   ];
 }

@@ -84,6 +84,7 @@ function cluster(layout: string, changes: Changes = {}): DoctorSurvey {
   return { isCluster: true, nodes, isAnonymous: false, redisCli: "redis-cli" };
 }
 
+const PINNED_INDEX = { search_number_of_indexes: 1, search_number_of_indexes_outside_db0: 1 };
 const safe = (changes: Changes): DoctorSurvey => cluster(SAFE, changes);
 const info = (name: string, values: Values): DoctorSurvey => safe({ [name]: { info: values } });
 const setting = (name: string, values: Values): DoctorSurvey => safe({ [name]: { settings: values } });
@@ -441,6 +442,10 @@ const CASES: Record<FindingId, readonly Case[]> = {
       "b:1 b:2 c:3",
     ],
     ["equal numbers", info("all", { search_number_of_indexes: 2 })],
+    [
+      "indexes of a pinned database on one shard",
+      safe({ "a:1": { info: PINNED_INDEX }, "b:1": { info: PINNED_INDEX } }),
+    ],
   ],
   "indexes-out-of-memory": [
     ["one index", info("a:1", { search_number_of_indexes_out_of_memory: 1 }), "warning", "a:1"],

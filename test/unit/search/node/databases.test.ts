@@ -7,7 +7,8 @@ import { lineClient } from "../../../support/line-client.ts";
 import type { Plain } from "../../../support/resp.ts";
 import { searchNode, valueIn } from "../../../support/search/bare-node.ts";
 
-const { node, ask, must, find, repeat, settle } = searchNode(fileScope());
+const scope = fileScope();
+const { node, ask, must, find, repeat, settle } = searchNode(scope);
 const NO_INDEX = expect.stringMatching(/^-i: no such index/);
 
 function findIn(database: number): string[] {
@@ -117,6 +118,13 @@ test("a cursor belongs to its database", () => {
 test("an RDB does not give the index to database 0 of an earlier release", () => {
   must("SELECT 0; FLUSHDB; SAVE");
   expect(readFileSync(node.persistence.path, "latin1")).not.toContain("slotmesh-index");
+});
+
+test("a solo node with an index outside database 0 does not join a cluster", () => {
+  const solo = searchNode(scope, { "cluster-enabled": "yes", "cluster-solo": "yes" });
+  solo.must("SELECT 1; FT.CREATE i SCHEMA n NUMERIC");
+  expect(solo.ask("CLUSTER ADDSLOTS 0")).toMatch("database 1 has search indexes");
+  expect(solo.must("FT.DROPINDEX i; SELECT 0; CLUSTER ADDSLOTS 0")).toBe("OK");
 });
 
 describe("an index of database 0", () => {

@@ -1,5 +1,6 @@
 // The search indexes of a pinned database stay with its keys. With three masters, m0 starts as the owner of database 1.
 import { expect } from "bun:test";
+import { importingDatabase } from "../../../../../src/engine/keyspace/staging.ts";
 import type { Plain } from "../../../../support/resp.ts";
 import { keysOf } from "../../../../support/search/bare-node.ts";
 import type { Connection } from "../../connection.ts";
@@ -160,6 +161,28 @@ bedScenario(
     expect(await askOn(bed, "m1", "FT.DROPINDEX i")).toBe("OK");
     await moveDatabase(bed, "m1", "m0");
     expect([await askOn(bed, "m0", "FT._LIST"), withDefinitions(bed)]).toEqual([[], []]);
+  },
+);
+
+bedScenario(
+  "a replica that syncs during a move gets the arriving indexes",
+  pinned([0, 1, 0], DURABLE),
+  async (bed) => {
+    await withIndex(bed, 200);
+    const resumeIndexing = slowDownIndexing(bed.sim, bed.server("m1"));
+    const migration = await startStreaming(bed);
+    await untilOnlyOn(bed, "m0", "m1", "r1a");
+    await bed.must("m1", "BGREWRITEAOF");
+    await bed.forceFullSync("r1a");
+    await bed.untilSynced("r1a", 10_000);
+    expect(bed.server("r1a").node!.layers.base.catalogs.databases).toEqual([importingDatabase(1)]);
+    resumeIndexing();
+    expect((await migration.result()).phase).toBe("done");
+    await bed.must("m1", "DEBUG LOADAOF");
+    expect(await askOn(bed, "m1", "FT.SEARCH i * LIMIT 0 0")).toEqual([200]);
+    await bed.untilAgreed(5000);
+    await failOver(bed, "m1", "r1a");
+    expect(await askOn(bed, "r1a", "FT.SEARCH i * LIMIT 0 0")).toEqual([200]);
   },
 );
 
