@@ -1,6 +1,7 @@
 // Parses a streamed RDB, from a file or from a full sync, and passes its keys to a KeySink.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import { slotOf } from "../../client/slots.ts";
+import { stageOf } from "../../engine/keyspace/staging.ts";
 import { SMALL_VALUE_BYTES } from "../../rdb/collected-value.ts";
 import { RdbError } from "../../rdb/errors.ts";
 import { KEYDB_EXPIRIES_LOST, KEYDB_EXPIRY_FIELD } from "../../rdb/foreign-formats.ts";
@@ -92,7 +93,7 @@ export class RdbKeys {
       aux: (name, value) => this.#aux(name, value),
       newerVersion: (version) => sink.warning?.(newerVersionWarning(version)),
       library: (code) => sink.library(code),
-      index: (index) => sink.index?.(index),
+      index: (index) => (stageOf(index.database) === 0 ? sink.index?.(index) : undefined),
       unsupportedSearch: (error) => sink.unsupportedSearch?.(error),
       string: (key, value) => {
         if (this.#isWanted(key)) sink.string(key, value);

@@ -23,6 +23,7 @@ const DATABASE_FIELD = "slotmesh-db-index";
 const RECORD_PREFIX = /^slotmesh:(db-)?(un)?index /;
 
 export interface StoredIndex {
+  /** A staging database while an atomic slot migration imports the index. */
   readonly database: number;
   readonly version: { readonly counter: number; readonly origin: string };
   readonly name: string;

@@ -213,6 +213,20 @@ test("skips the staged keys of a pinned database, but not another server's datab
   expect(read(file, 1000).asked).toEqual(["20:k"]);
 });
 
+test("skips the indexes of a pinned database that is being imported", () => {
+  const index = (database: number): number[] => [
+    250,
+    ...text("slotmesh-db-index"),
+    ...text(`${database} 1 a i SCHEMA n NUMERIC`),
+  ];
+  const databases: number[] = [];
+  const sink = Object.assign(new ReplayingSink(peer), {
+    index: ({ database }: { database: number }) => void databases.push(database),
+  });
+  read(rdbOf("REDIS0010", index(2), index(18)), 1000, sink);
+  expect(databases).toEqual([2]);
+});
+
 test("a node loads the block of an unused module, and names restore for what only restore reads", () => {
   const block = (...fields: number[][]): number[] => [
     247,

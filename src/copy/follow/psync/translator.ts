@@ -7,6 +7,7 @@ import { type Row, UNKNOWN } from "../../../commands/table.ts";
 import type { Args } from "../../../engine/args.ts";
 import { parseControlRecord } from "../../../migration/control-records.ts";
 import { parsePeerRecord } from "../../../migration/peer-records.ts";
+import { stageOf } from "../../../engine/keyspace/staging.ts";
 import { keyText } from "../../../rdb/errors.ts";
 import { encodeRequest, type Part } from "../../../resp/encode.ts";
 import { ExpiryShift } from "../../clocks.ts";
@@ -194,8 +195,12 @@ export class Translator {
 
   #controlRecord(text: string): Change[] {
     const change = parseIndexChange(text);
-    if (change === undefined) this.#onMigrationRecord(text);
-    return change !== undefined && this.selection.includesIndexesOf(databaseOfChange(change))
+    if (change === undefined) {
+      this.#onMigrationRecord(text);
+      return [];
+    }
+    const database = databaseOfChange(change);
+    return stageOf(database) === 0 && this.selection.includesIndexesOf(database)
       ? [{ type: "index", change }]
       : [];
   }
