@@ -1,14 +1,9 @@
 // Runs redis-om's repositories against an embedded server, on hashes and on JSON documents.
 import { beforeAll, describe, expect, test } from "bun:test";
-import { createRequire } from "node:module";
 import { type RedisClientConnection, Repository, Schema, type Search } from "redis-om";
 import { startServer } from "../../../src/embed/index.ts";
 import { fileScope } from "../../support/cleanup.ts";
-
-/** redis-om needs its own release of node-redis, which is older than this repository's. */
-const { createClient } = createRequire(import.meta.resolve("redis-om"))("redis") as {
-  createClient: (options: object) => RedisClientConnection;
-};
+import { createClient } from "../../support/redis-om.ts";
 
 const FIELDS = {
   name: { type: "text" },

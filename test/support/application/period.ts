@@ -92,7 +92,7 @@ export class Period {
     const isIn = ({ masters }: SlotOwners, { id, replId }: Master): boolean =>
       masters.some((each) => each.id === id && each.replId === replId);
     const isSteady = (master: Master): boolean =>
-      isIn(this.owners, master) && isIn(now, master) && !this.#isVictim(master.host);
+      isIn(this.owners, master) && isIn(now, master) && !this.isVictim(master.host);
     return (slot) => isSteady(this.owners.ofSlot(slot)) && isSteady(now.ofSlot(slot));
   }
 
@@ -100,10 +100,10 @@ export class Period {
   get hasUnplannedFailure(): boolean {
     const logs = this.group.hosts.map(({ child }) => child.output.slice(this.#logStarts.get(child) ?? 0));
     const failures = [...logs.join("\n").matchAll(/Marking node (\w+) as failing/g)];
-    return failures.some(([, id]) => !this.#isVictim(this.hostOfNode.get(id!)));
+    return failures.some(([, id]) => !this.isVictim(this.hostOfNode.get(id!)));
   }
 
-  #isVictim(address: string | undefined): boolean {
+  isVictim(address: string | undefined): boolean {
     return [...this.victims].some(({ site }) => site.address === address);
   }
 }

@@ -24,6 +24,10 @@ const PROXY_FAILURE = /^-ERR (shard |too many redirections)/;
 /** The node that has a cursor is unreachable, or has restarted. */
 const CURSOR_LOSS = /^-(ERR the cursor is lost|Cursor not found)/;
 
+/** @param reply an error reply with its leading `-` */
+export const isExplainedByFault = (reply: string): boolean =>
+  REFUSAL.test(reply) || PROXY_FAILURE.test(reply);
+
 /** Rejects if the promise takes longer than `timeoutMs`. */
 export function within<T>(timeoutMs: number, promise: Promise<T>): Promise<T> {
   const late = Promise.withResolvers<never>();

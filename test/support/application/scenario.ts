@@ -13,7 +13,8 @@
 // hit (period.ts). At the end, each workload must have reached its minimum counts.
 //
 // A new feature joins in one of two ways:
-//   - Clients use it: add a file to workloads/ (see workload.ts) and a row to WORKLOADS.
+//   - Clients use it: add a file to workloads/ (see workload.ts) and a row to WORKLOADS. If it needs only a URL, also
+//     add it to portable.ts.
 //   - Operators use it, or it can fail: add a row to FAULTS.
 // Directives that it needs go into DIRECTIVES.
 import { BUS_OFFSET } from "../../../src/cluster/options.ts";
@@ -27,20 +28,19 @@ import { BACKUP_USER, CONTRACTOR, type Fault, type FaultName, FAULTS } from "./f
 import { Load } from "./load.ts";
 import { Period } from "./period.ts";
 import { RoutedClient } from "./routed-client.ts";
-import type { WorkloadKind } from "./workload.ts";
+import { onPinnedDatabase, type WorkloadKind } from "./workload.ts";
 import { cache, CACHE_DIRECTIVES } from "./workloads/cache.ts";
 import { documents } from "./workloads/documents.ts";
 import { events } from "./workloads/events.ts";
 import { flows } from "./workloads/flows.ts";
 import { http } from "./workloads/http.ts";
 import { messages } from "./workloads/messages.ts";
-import { pinnedQueue, queue } from "./workloads/queue.ts";
+import { products } from "./workloads/products.ts";
+import { plainQueue, queue } from "./workloads/queue.ts";
 
 const WORKLOADS: readonly WorkloadKind[] = [
   queue,
-  pinnedQueue,
-  flows,
-  messages,
+  ...[plainQueue, flows, messages, products].map(onPinnedDatabase),
   cache,
   documents,
   events,
@@ -96,7 +96,7 @@ class Scenario {
       const access = { ...group.access, username: kind.name, password: `${kind.name}-password` };
       // The number of a workload's steps depends on timing, and must not change the order of the faults.
       const random = new Random(this.random.below(2 ** 31));
-      const workload = await kind.start({ scope, group, random, entries, access, admin });
+      const workload = await kind.start({ scope, group, random, entries, database: 0, access, admin });
       const load = new Load(kind, workload, this.#failure.reject);
       this.#loads.push(load);
       scope.defer(() => load.pause());

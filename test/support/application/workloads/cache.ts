@@ -4,10 +4,18 @@ import { pinnedSlotOf } from "../../../../src/engine/pinned-slots.ts";
 import { eventually } from "../../eventually.ts";
 import { SETTLE_MS } from "../../hosts/host-group.ts";
 import { parseInfo } from "../../info.ts";
-import { untilNoProblems } from "../checks.ts";
+import { assertNone, untilNoProblems } from "../checks.ts";
 import type { Period } from "../period.ts";
 import { RoutedClient } from "../routed-client.ts";
-import { PINNED_DATABASE, type Workload, type WorkloadContext, type WorkloadKind } from "../workload.ts";
+import {
+  type Interval,
+  PINNED_DATABASE,
+  type PortableContext,
+  type PortableKind,
+  type Workload,
+  type WorkloadContext,
+  type WorkloadKind,
+} from "../workload.ts";
 
 /**
  * The other workloads of database 0 lose nothing: their keys have no TTL, or live so briefly that a large sample
@@ -31,23 +39,80 @@ const READ_ENTRIES = 3000;
 const TTL_SECONDS = 30 * 86_400;
 const IDLE_KEYS = Array.from({ length: 50 }, (_, i) => `idle:${i}`);
 
-class CacheWorkload implements Workload {
-  readonly counts = { hits: 0, misses: 0, "evictions beside the pinned database": 0 };
+/** The cache's client. By itself, it expects a server that evicts nothing. */
+class CacheTraffic implements Workload<Interval> {
+  readonly counts = { hits: 0, misses: 0 };
   readonly #client: RoutedClient;
-  readonly #pinned: RoutedClient;
   /** The keys of the latest acknowledged entries. */
-  #keys: string[] = [];
+  keys: string[] = [];
   #nextEntry = 0;
+
+  constructor(private readonly context: PortableContext) {
+    const { entries, access, database, scope } = context;
+    this.#client = new RoutedClient(entries, access).inDatabase(database);
+    scope.defer(() => this.#client.close());
+  }
+
+  adopt(earlier: CacheTraffic): void {
+    [this.keys, this.#nextEntry] = [earlier.keys, earlier.#nextEntry];
+  }
+
+  /** A read needs an entry. */
+  async begin(): Promise<void> {
+    await this.#write();
+  }
+
+  async step(): Promise<boolean> {
+    const [isWritten, isRead] = await Promise.all([this.#write(), this.#read()]);
+    return isWritten && isRead;
+  }
+
+  async writeBatch(): Promise<void> {
+    await Promise.all(Array.from({ length: BATCH_ENTRIES }, () => this.#write()));
+  }
+
+  /** A value starts with its key. SETRANGE makes it large without much traffic. */
+  async #write(): Promise<boolean> {
+    const key = `${PREFIX}${this.#nextEntry++}`;
+    if ((await this.#client.send("SET", key, key, "EX", TTL_SECONDS)).kind !== "acknowledged") return false;
+    this.keys.push(key);
+    return (await this.#client.send("SETRANGE", key, PADDING_BYTES, ".")).kind === "acknowledged";
+  }
+
+  async #read(): Promise<boolean> {
+    const key = this.context.random.pick(this.keys);
+    const outcome = await this.#client.send("GETRANGE", key, 0, key.length - 1);
+    if (outcome.kind !== "acknowledged") return false;
+    const { reply } = outcome;
+    if (reply !== key && reply !== "") throw new Error(`${key} starts with ${JSON.stringify(reply)}`);
+    this.counts[reply === key ? "hits" : "misses"]++;
+    return true;
+  }
+
+  async verify(): Promise<void> {
+    const ttls = await Promise.all(this.keys.map((key) => this.context.admin.must<number>("TTL", key)));
+    assertNone(this.keys.flatMap((key, i) => (ttls[i]! > 0 ? [] : `${key} has the TTL ${ttls[i]}`)));
+  }
+}
+
+class CacheWorkload implements Workload {
+  readonly #traffic: CacheTraffic;
+  readonly #pinned: RoutedClient;
   #evictionsBefore = 0;
+  #evictions = 0;
 
   constructor(private readonly context: WorkloadContext) {
-    const { group, entries, access, admin, scope } = context;
-    this.#client = new RoutedClient(
-      entries.map(({ host }) => ({ host, port: group.proxyPort })),
-      access,
-    );
+    const { group, entries, admin, scope } = context;
+    this.#traffic = new CacheTraffic({
+      ...context,
+      entries: entries.map(({ host }) => ({ host, port: group.proxyPort })),
+    });
     this.#pinned = admin.inDatabase(PINNED_DATABASE);
-    for (const client of [this.#client, this.#pinned]) scope.defer(() => client.close());
+    scope.defer(() => this.#pinned.close());
+  }
+
+  get counts(): Workload["counts"] {
+    return { ...this.#traffic.counts, "evictions beside the pinned database": this.#evictions };
   }
 
   async fill(): Promise<void> {
@@ -55,8 +120,8 @@ class CacheWorkload implements Workload {
       Promise.all(IDLE_KEYS.map((key) => this.#pinned.must("SET", key, "", "EX", TTL_SECONDS)));
     await eventually(writeIdleKeys, SETTLE_MS, "the idle keys are stored");
     const isFilled = async (): Promise<boolean> => {
-      await this.#writeBatch();
-      return this.#keys.length >= INITIAL_ENTRIES;
+      await this.#traffic.writeBatch();
+      return this.#traffic.keys.length >= INITIAL_ENTRIES;
     };
     await eventually(isFilled, SETTLE_MS, "the cache is filled");
   }
@@ -65,36 +130,13 @@ class CacheWorkload implements Workload {
     this.#evictionsBefore = await this.#readEvictions(period);
     // A new master can have free memory, which the steps alone would need minutes to fill.
     for (let written = 0; written < INITIAL_ENTRIES; written += BATCH_ENTRIES) {
-      await this.#writeBatch();
+      await this.#traffic.writeBatch();
       if ((await this.#readEvictions(period)) > this.#evictionsBefore) return;
     }
   }
 
-  async step(): Promise<boolean> {
-    const [isWritten, isRead] = await Promise.all([this.#write(), this.#read()]);
-    return isWritten && isRead;
-  }
-
-  async #writeBatch(): Promise<void> {
-    await Promise.all(Array.from({ length: BATCH_ENTRIES }, () => this.#write()));
-  }
-
-  /** A value starts with its key. SETRANGE makes it large without much traffic. */
-  async #write(): Promise<boolean> {
-    const key = `${PREFIX}${this.#nextEntry++}`;
-    if ((await this.#client.send("SET", key, key, "EX", TTL_SECONDS)).kind !== "acknowledged") return false;
-    this.#keys.push(key);
-    return (await this.#client.send("SETRANGE", key, PADDING_BYTES, ".")).kind === "acknowledged";
-  }
-
-  async #read(): Promise<boolean> {
-    const key = this.context.random.pick(this.#keys);
-    const outcome = await this.#client.send("GETRANGE", key, 0, key.length - 1);
-    if (outcome.kind !== "acknowledged") return false;
-    const { reply } = outcome;
-    if (reply !== key && reply !== "") throw new Error(`${key} starts with ${JSON.stringify(reply)}`);
-    this.counts[reply === key ? "hits" : "misses"]++;
-    return true;
+  step(): Promise<boolean> {
+    return this.#traffic.step();
   }
 
   async verify(period: Period): Promise<void> {
@@ -105,8 +147,8 @@ class CacheWorkload implements Workload {
     });
     // A restart resets the node's counter.
     const evictions = Math.max(0, (await this.#readEvictions(period)) - this.#evictionsBefore);
-    this.counts["evictions beside the pinned database"] += evictions;
-    this.#keys = this.#keys.slice(-READ_ENTRIES);
+    this.#evictions += evictions;
+    this.#traffic.keys = this.#traffic.keys.slice(-READ_ENTRIES);
   }
 
   /** Reads the counter of the node that had the pinned database at the start of the period. */
@@ -126,4 +168,11 @@ export const cache: WorkloadKind = {
     await workload.fill();
     return workload;
   },
+};
+
+export const plainCache: PortableKind = {
+  ...cache,
+  name: "plain-cache",
+  minimums: {},
+  start: async (context) => new CacheTraffic(context),
 };

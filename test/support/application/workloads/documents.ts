@@ -6,9 +6,8 @@ import { SETTLE_MS } from "../../hosts/host-group.ts";
 import type { Plain } from "../../resp.ts";
 import { valueIn } from "../../search/bare-node.ts";
 import { assertNone, untilNoProblems } from "../checks.ts";
-import type { Period } from "../period.ts";
 import { type Outcome, RoutedClient } from "../routed-client.ts";
-import type { Workload, WorkloadContext, WorkloadKind } from "../workload.ts";
+import type { Interval, PortableContext, PortableKind, Workload } from "../workload.ts";
 
 const PREFIX = "app:document:";
 const INDEX = "documents";
@@ -114,7 +113,7 @@ async function inspect(client: RoutedClient, possible: Versions) {
   return { problems, stored };
 }
 
-class DocumentWorkload implements Workload {
+class DocumentWorkload implements Workload<Interval> {
   readonly counts = {
     writes: 0,
     "uncertain writes": 0,
@@ -126,7 +125,7 @@ class DocumentWorkload implements Workload {
   readonly #client: RoutedClient;
   /** Starts at another host than `#client`, so that nodes forward its reads. */
   readonly #cursorReader: RoutedClient;
-  readonly #possible = new Map<string, readonly Version[]>();
+  #possible = new Map<string, readonly Version[]>();
   /** The documents that this period may still write. */
   #writable: string[] = [];
   /** The documents whose uncertain write has had a whole period to arrive when this period ends. */
@@ -134,10 +133,15 @@ class DocumentWorkload implements Workload {
   readonly #wrongResults = new Map<string, string>();
   #nextVersion = 0;
 
-  constructor(private readonly context: WorkloadContext) {
-    this.#client = new RoutedClient(context.entries, context.access);
-    this.#cursorReader = new RoutedClient(context.entries.toReversed(), context.access);
+  constructor(private readonly context: PortableContext) {
+    const { entries, access, database } = context;
+    this.#client = new RoutedClient(entries, access).inDatabase(database);
+    this.#cursorReader = new RoutedClient(entries.toReversed(), access).inDatabase(database);
     for (const client of [this.#client, this.#cursorReader]) context.scope.defer(() => client.close());
+  }
+
+  adopt(earlier: DocumentWorkload): void {
+    [this.#possible, this.#nextVersion] = [earlier.#possible, earlier.#nextVersion];
   }
 
   async begin(): Promise<void> {
@@ -196,7 +200,7 @@ class DocumentWorkload implements Workload {
     return outcome;
   }
 
-  async verify(period: Period): Promise<void> {
+  async verify(period: Interval): Promise<void> {
     let stored: Versions = new Map();
     await untilNoProblems("the documents and the index are right", async () => {
       const inspection = await inspect(this.context.admin, this.#possible);
@@ -229,7 +233,7 @@ class DocumentWorkload implements Workload {
   }
 }
 
-export const documents: WorkloadKind = {
+export const documents: PortableKind = {
   name: "documents",
   rules: `~${PREFIX}* +json.set +json.merge +json.del +ft.search +ft.aggregate +ft.cursor`,
   minimums: { writes: 200, searches: 50, cursors: 20, "restored documents": 10 },

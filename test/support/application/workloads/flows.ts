@@ -2,11 +2,16 @@
 // BullMQ adds them in one transaction of scripts, which ioredis sends only once per connection. Every acknowledged
 // flow completes with the sum of its children's results, and no flow is stored in part.
 import { FlowProducer, type Job, Worker } from "bullmq";
-import { COMMAND_RULES, connectToProxies, FAILOVER_REFUSAL, JOB_OPTIONS, WORKER_OPTIONS } from "../bullmq.ts";
+import {
+  COMMAND_RULES,
+  connectToAnyEntry,
+  FAILOVER_REFUSAL,
+  JOB_OPTIONS,
+  WORKER_OPTIONS,
+} from "../bullmq.ts";
 import { assertNone, untilNoProblems } from "../checks.ts";
-import type { Period } from "../period.ts";
 import { REQUEST_TIMEOUT_MS, type RoutedClient, within } from "../routed-client.ts";
-import { PINNED_DATABASE, type Workload, type WorkloadContext, type WorkloadKind } from "../workload.ts";
+import type { Interval, PortableContext, PortableKind, Workload } from "../workload.ts";
 
 const PREFIX = "flow";
 /** Each child multiplies the flow's input by one of these. */
@@ -39,7 +44,7 @@ const PROCESSORS: Readonly<Record<string, (job: Job) => Promise<number>>> = {
   sums: async (job) => sum(Object.values(await job.getChildrenValues<number>())),
 };
 
-class FlowWorkload implements Workload {
+class FlowWorkload implements Workload<Interval> {
   readonly counts = { "completed flows": 0, "uncertain flows": 0 };
   readonly #admin: RoutedClient;
   readonly #producer: FlowProducer;
@@ -48,10 +53,10 @@ class FlowWorkload implements Workload {
   #nextInput = 1;
   #periodIndex = 0;
 
-  constructor(context: WorkloadContext) {
-    const connection = connectToProxies(context).on("error", () => {});
+  constructor(context: PortableContext) {
+    const connection = connectToAnyEntry(context).on("error", () => {});
     const options = { connection, prefix: PREFIX };
-    this.#admin = context.admin.inDatabase(PINNED_DATABASE);
+    this.#admin = context.admin;
     // Faults cause connection errors. The checker notices any error that has a lasting effect.
     this.#producer = new FlowProducer(options).on("error", () => {});
     const workers = Object.entries(PROCESSORS).map(([name, processor]) =>
@@ -66,11 +71,14 @@ class FlowWorkload implements Workload {
       await Promise.all(workers.map((worker) => worker.close(true)));
       await this.#producer.close();
       connection.disconnect();
-      this.#admin.close();
     });
   }
 
-  async begin({ index }: Period): Promise<void> {
+  adopt(earlier: FlowWorkload): void {
+    [this.#flows, this.#nextInput] = [earlier.#flows, earlier.#nextInput];
+  }
+
+  async begin({ index }: Interval): Promise<void> {
     this.#periodIndex = index;
   }
 
@@ -92,7 +100,7 @@ class FlowWorkload implements Workload {
     return flow.isAcknowledged;
   }
 
-  async verify({ index }: Period): Promise<void> {
+  async verify({ index }: Interval): Promise<void> {
     await untilNoProblems("every flow has completed", async () =>
       (await Promise.all(this.#flows.map((flow) => this.#findProblems(flow)))).flat(),
     );
@@ -124,7 +132,7 @@ class FlowWorkload implements Workload {
   }
 }
 
-export const flows: WorkloadKind = {
+export const flows: PortableKind = {
   name: "flows",
   rules: `~${PREFIX}:* ${COMMAND_RULES}`,
   minimums: { "completed flows": 200 },

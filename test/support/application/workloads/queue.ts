@@ -6,15 +6,14 @@ import { Cluster, type Redis } from "ioredis";
 import {
   COMMAND_RULES,
   connectionOptions,
-  connectToProxies,
+  connectToAnyEntry,
   FAILOVER_REFUSAL,
   JOB_OPTIONS,
   WORKER_OPTIONS,
 } from "../bullmq.ts";
 import { assertNone, untilNoProblems } from "../checks.ts";
-import type { Period } from "../period.ts";
 import { REQUEST_TIMEOUT_MS, type RoutedClient, within } from "../routed-client.ts";
-import { PINNED_DATABASE, type Workload, type WorkloadContext, type WorkloadKind } from "../workload.ts";
+import type { Interval, PortableContext, PortableKind, Workload, WorkloadKind } from "../workload.ts";
 
 /** Each of these hash tags starts on another shard. */
 const TAGGED_PREFIXES = ["app:queue:{a}", "app:queue:{b}", "app:queue:{c}"];
@@ -47,7 +46,7 @@ async function readIds(client: RoutedClient, prefix: string): Promise<string[]> 
   return (await Promise.all([...lists, ...sets])).flat();
 }
 
-class QueueWorkload implements Workload {
+class QueueWorkload implements Workload<Interval> {
   readonly counts = {
     "completed jobs": 0,
     "repeated jobs": 0,
@@ -55,21 +54,21 @@ class QueueWorkload implements Workload {
     "uncertain jobs": 0,
     "restored jobs": 0,
   };
-  readonly #jobs = new Map<string, JobRecord>();
+  #jobs = new Map<string, JobRecord>();
   readonly #admin: RoutedClient;
+  readonly #database: number;
   readonly #queues: Queue[];
   readonly #workerProblems: string[] = [];
   #nextInput = 0;
   #periodIndex = 0;
 
   constructor(
-    { scope, admin }: WorkloadContext,
+    { scope, admin, database }: PortableContext,
     connection: Cluster | Redis,
     private readonly prefixes: readonly string[],
-    private readonly database: number,
   ) {
-    this.#admin = admin.inDatabase(database);
-    scope.defer(() => this.#admin.close());
+    this.#admin = admin;
+    this.#database = database;
     this.#queues = prefixes.map(
       (prefix) => new Queue(NAME, { connection, prefix, defaultJobOptions: JOB_OPTIONS }),
     );
@@ -93,7 +92,11 @@ class QueueWorkload implements Workload {
     });
   }
 
-  async begin({ index }: Period): Promise<void> {
+  adopt(earlier: QueueWorkload): void {
+    [this.#jobs, this.#nextInput] = [earlier.#jobs, earlier.#nextInput];
+  }
+
+  async begin({ index }: Interval): Promise<void> {
     this.#periodIndex = index;
   }
 
@@ -122,7 +125,7 @@ class QueueWorkload implements Workload {
     else this.#workerProblems.push(`an attempt of ${id} failed: ${message}`);
   }
 
-  async verify({ index }: Period): Promise<void> {
+  async verify({ index }: Interval): Promise<void> {
     await untilNoProblems("every job has completed", async () =>
       (await Promise.all(this.prefixes.map((prefix) => this.#findProblems(prefix)))).flat(),
     );
@@ -186,7 +189,7 @@ class QueueWorkload implements Workload {
       this.counts["restored jobs"] += expected.length;
     };
     return (server) => {
-      const restored = server.inDatabase(this.database);
+      const restored = server.inDatabase(this.#database);
       return check(restored).finally(() => restored.close());
     };
   }
@@ -204,15 +207,15 @@ export const queue: WorkloadKind = {
       slotsRefreshTimeout: REQUEST_TIMEOUT_MS,
       redisOptions: connectionOptions(context),
     });
-    return new QueueWorkload(context, connection, TAGGED_PREFIXES, 0);
+    return new QueueWorkload(context, connection, TAGGED_PREFIXES);
   },
 };
 
-export const pinnedQueue: WorkloadKind = {
-  name: "pinned-queue",
+export const plainQueue: PortableKind = {
+  name: "plain-queue",
   rules: `~bull:* ${COMMAND_RULES}`,
   minimums: MINIMUMS,
   async start(context) {
-    return new QueueWorkload(context, connectToProxies(context), ["bull"], PINNED_DATABASE);
+    return new QueueWorkload(context, connectToAnyEntry(context), ["bull"]);
   },
 };
