@@ -15,7 +15,9 @@ function indexesOf(
 ): Map<string, ComparedIndex> | undefined {
   const indexes =
     masters === undefined
-      ? stored.copied().map((index) => ({ ...index, text: copiedText(index) }))
+      ? stored
+          .copied()
+          .map((index) => ({ database: index.database, name: index.name, text: copiedText(index) }))
       : indexNames;
   return indexes && new Map(indexes.map((index) => [indexId(index), index]));
 }

@@ -50,9 +50,8 @@ export async function runOnCluster(request: Request, nodes: readonly EmbeddedNod
 
 /** False for a command with a shard channel, and for one that covers the cluster, such as CONFIG SET or FLUSHALL. */
 function followsPinnedDatabase(row: Row): boolean {
-  const { keys = [], usesDatabase } = row.command;
-  if (keys.length > 0) return row.group !== "pubsub";
-  return usesDatabase === true || !runsOnSeveralNodes(row);
+  if (row.command.keys?.length) return row.group !== "pubsub";
+  return row.command.usesDatabase === true || !runsOnSeveralNodes(row);
 }
 
 /**
