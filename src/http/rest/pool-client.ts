@@ -20,8 +20,7 @@ const REDIRECT = /-(?:MOVED|ASK) \d/;
 const SLOT_HAS_MOVED = "-TRYAGAIN the key has moved to another node of the cluster\r\n";
 const CLIENT_HAS_LEFT = bytesOf("-ERR the connection was closed\r\n");
 const EMPTY_TRANSACTION = [encodeRequest(["MULTI"]), encodeRequest(["EXEC"])];
-/** After a timeout, the transaction itself would wait as long again. Other failures may be over by then. */
-const NO_TRANSACTIONS = /^(NOPERM|EXECABORT|ERR unknown command|ERR shard .*: no reply within)/;
+const NO_TRANSACTIONS = /^(NOPERM|EXECABORT|ERR unknown command)/;
 
 /** Stands in for a socket. The replies bypass it. */
 class InnerSocket implements ClientSocket {
@@ -161,10 +160,14 @@ export class PoolClient extends ProxyClient {
    * run one by one. Without EXEC, the shared connection would stay inside the transaction.
    */
   override async refusalOfTransactions(link: ShardLink): Promise<Uint8Array | undefined> {
+    const { counts } = link.destination;
+    const { timedOut } = counts;
     const replies = await Promise.all(EMPTY_TRANSACTION.map((request) => sendRequest(link, request)));
     if (errorText(replies[1]!).startsWith("ERR unknown command"))
       link.close("the server has no EXEC command");
     if (this.isDisconnected) return CLIENT_HAS_LEFT; // the pool may have stopped, and a request would reconnect
+    // After a timeout, the transaction itself would wait as long again. Other failures may be over by then.
+    if (counts.timedOut > timedOut) return replies.find(isError);
     return replies.find((reply) => NO_TRANSACTIONS.test(errorText(reply)));
   }
 

@@ -6,6 +6,7 @@ import { ReplyError } from "../../resp/errors.ts";
 import { fieldsOf, type ReplyValue } from "../../resp/reply-reader.ts";
 import type { Reply } from "../../resp/reply.ts";
 import type { ProxyClient } from "../connection/client.ts";
+import { ShardError } from "../upstream/destination.ts";
 import { currentMasters, failureOf, query, queryTimeoutOf } from "../upstream/merged/queries.ts";
 import { type DirectivePairs, readMergedSettings } from "../upstream/merged/settings.ts";
 import type { TopicKind } from "../upstream/pubsub/subscriber-link.ts";
@@ -77,8 +78,7 @@ export async function askAllNodes(
       ),
     ),
   );
-  const isUnreachable = (reply: ReplyValue | undefined): boolean =>
-    reply instanceof ReplyError && reply.message.startsWith("ERR shard ");
+  const isUnreachable = (reply: ReplyValue | undefined): boolean => reply instanceof ShardError;
   return nodes.flatMap((node, i) => {
     const reply = replies[i];
     if (isUnreachable(reply) && !replies.every(isUnreachable)) return [];

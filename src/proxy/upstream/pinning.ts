@@ -5,14 +5,14 @@ import { SharedQuery } from "../../io/shared-query.ts";
 import { byteText } from "../../resp/byte-text.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import { DEFAULT_PROFILE } from "./profile.ts";
-import { ReplyCollector, replyWithin } from "./reply-collector.ts";
+import { outcomeWithin, ReplyCollector } from "./reply-collector.ts";
 import type { ProxyShard } from "./shard.ts";
 
 const INFO_CLUSTER = encodeRequest(["INFO", "cluster"]);
 const FIELD = new RegExp(`^${PINNED_DATABASES_FIELD}:(\\d+)`, "m");
 const TIMEOUT_MS = 2000;
 /** The failures that say nothing about a node's configuration. */
-const UNAVAILABLE = /^-(ERR shard|BUSY|LOADING|CLUSTERDOWN) /;
+const UNAVAILABLE = /^-(BUSY|LOADING|CLUSTERDOWN) /;
 
 const highestIn = (reply: Uint8Array): number =>
   Math.min(Number(FIELD.exec(byteText(reply))?.[1] ?? 0), PINNED_SLOTS.length);
@@ -53,8 +53,8 @@ export class Pinning {
   #ask(): Promise<number | undefined> {
     return new Promise((resolve) => {
       const haveReplied = this.masters().map(async (node) => {
-        const reply = await replyWithin(TIMEOUT_MS, node.link(DEFAULT_PROFILE, 0), INFO_CLUSTER);
-        if (reply === undefined || UNAVAILABLE.test(byteText(reply))) return false;
+        const reply = await outcomeWithin(TIMEOUT_MS, node.link(DEFAULT_PROFILE, 0), INFO_CLUSTER);
+        if (!(reply instanceof Uint8Array) || UNAVAILABLE.test(byteText(reply))) return false;
         if (highestIn(reply) > 0) resolve(highestIn(reply));
         return true;
       });

@@ -2,7 +2,7 @@
 import { waitAtMost } from "../../io/clock.ts";
 import { joinBytes } from "../../resp/copies.ts";
 import { byteText, bytesOf } from "../../resp/byte-text.ts";
-import type { ReplyError } from "../../resp/errors.ts";
+import { ReplyError } from "../../resp/errors.ts";
 import { errorLine } from "../../resp/reply.ts";
 
 const LF = 10;
@@ -66,20 +66,32 @@ export class ReplyCollector implements ReplyReceiver {
 export const sendRequest = (link: RequestSender, request: Uint8Array): Promise<Uint8Array> =>
   new Promise((resolve) => link.send(new ReplyCollector(resolve), request));
 
+/** Resolves with the shard's reply, with the cause of a connection failure, or with undefined after `timeoutMs`. */
+export async function outcomeWithin(
+  timeoutMs: number,
+  link: RequestSender,
+  request: Uint8Array,
+): Promise<Uint8Array | ReplyError | undefined> {
+  let outcome: Uint8Array | ReplyError | undefined;
+  const received = new Promise((resolve) =>
+    link.send(new ReplyCollector((reply, failure) => resolve((outcome = failure ?? reply))), request),
+  );
+  // Short waits keep a stall of this process from using up the timeout.
+  for (let waitedMs = 0; waitedMs < timeoutMs; waitedMs += WAIT_STEP_MS) {
+    await waitAtMost(WAIT_STEP_MS, received);
+    if (outcome !== undefined) break;
+  }
+  return outcome;
+}
+
 /** Like `sendRequest`, but resolves with undefined after `timeoutMs`. */
 export async function replyWithin(
   timeoutMs: number,
   link: RequestSender,
   request: Uint8Array,
 ): Promise<Uint8Array | undefined> {
-  let reply: Uint8Array | undefined;
-  const received = sendRequest(link, request).then((bytes) => (reply = bytes));
-  // Short waits keep a stall of this process from using up the timeout.
-  for (let waitedMs = 0; waitedMs < timeoutMs; waitedMs += WAIT_STEP_MS) {
-    await waitAtMost(WAIT_STEP_MS, received);
-    if (reply !== undefined) break;
-  }
-  return reply;
+  const outcome = await outcomeWithin(timeoutMs, link, request);
+  return outcome instanceof ReplyError ? errorBytes(outcome) : outcome;
 }
 
 export const ignoreReply: ReplyReceiver = { take: () => {}, fail: () => {} };

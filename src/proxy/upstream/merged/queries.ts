@@ -4,7 +4,7 @@ import { byteText } from "../../../resp/byte-text.ts";
 import { ReplyError } from "../../../resp/errors.ts";
 import { ReplyReader, type ReplyValue } from "../../../resp/reply-reader.ts";
 import type { ConnectionProfile } from "../profile.ts";
-import { replyWithin } from "../reply-collector.ts";
+import { outcomeWithin } from "../reply-collector.ts";
 import type { ShardSet } from "../shard-set.ts";
 import type { ProxyShard } from "../shard.ts";
 
@@ -21,7 +21,7 @@ export async function currentMasters(set: ShardSet): Promise<readonly ProxyShard
 }
 
 /**
- * Resolves to a node's reply, with byte strings, or to undefined if the node is silent. A node that is known to be
+ * Resolves to a node's reply, with byte strings, to a ShardError, or to undefined if the node is silent. A node that is known to be
  * silent is not asked, so requests do not accumulate.
  * @param profile a RESP2 profile. Default: that of the pool.
  */
@@ -32,8 +32,8 @@ export async function query(
   profile: ConnectionProfile = { protocol: 2, database: node.pool.database },
 ): Promise<ReplyValue | undefined> {
   const link = node.link(profile, 0);
-  const reply = link.isUnresponsive(timeoutMs) ? undefined : await replyWithin(timeoutMs, link, request);
-  return reply && new ReplyReader(reply).next(byteText);
+  const reply = link.isUnresponsive(timeoutMs) ? undefined : await outcomeWithin(timeoutMs, link, request);
+  return reply instanceof Uint8Array ? new ReplyReader(reply).next(byteText) : reply;
 }
 
 export const failureOf = ({ name }: ProxyShard, reply: ReplyValue | undefined): ReplyError =>
