@@ -29,6 +29,8 @@ export class SessionSwitch implements Session {
   readonly #writes = new WriteOrigins();
   /** True from a change of the topology until the hubs have subscribed on its new masters. */
   #mayAwaitHubs = false;
+  /** The number of the client's replies when a tracking command last waited to learn of pinned databases. */
+  #checkedPinningAt = -1;
   #selected: { readonly database: number; readonly session: Session } | undefined;
 
   constructor(
@@ -53,36 +55,36 @@ export class SessionSwitch implements Session {
       this.#adopt(set);
       if (client.isDisconnected) return;
     }
+    const listed = this.#selected === undefined ? this.untilListed() : undefined;
+    if (listed !== undefined) return client.loop.postponeUntil(listed);
     const subscribed = this.#mayAwaitHubs ? this.#checkHubs(row) : undefined;
     if (subscribed !== undefined) return client.loop.postponeUntil(subscribed);
-    const joining = this.#joinRelay(row);
-    if (joining !== undefined) return client.loop.postponeUntil(joining);
     const subscriber = client.subscriptions.session;
     if (subscriber !== undefined && SUBSCRIPTION_COMMANDS.has(row.fullName)) subscriber.handle(row);
     else if (client.tracking === undefined && row.container === undefined) this.#current().handle(row);
     else this.#handleWithTracking(row);
   }
 
-  /** Returns what the request must wait for, so that the other proxies can list a client of a pinned database. */
-  #joinRelay({ command }: Row): Promise<void> | undefined {
-    const { client, pool } = this;
-    const { database, login } = client.profile;
-    if (command.selectsDatabase !== true && this.#selected?.database === database) return undefined;
-    const next = command.selectsDatabase === true ? Number(pool.args.integer(1) ?? 0) : database;
-    const isPinned = next > 0 && next <= (pool.set.redirects?.pinning.highest ?? 0);
-    // A client with its own login belongs to the HTTP API.
-    return isPinned && login === undefined ? relayOf(pool, next).joining : undefined;
+  untilListed(): Promise<void> | undefined {
+    const { database, login } = this.client.profile;
+    // A client with its own login belongs to the HTTP API, which has no CLIENT commands.
+    const isListed = login === undefined && isPinnedIn(this.pool.set, database);
+    return isListed ? relayOf(this.pool, database).joining : undefined;
   }
 
   #handleWithTracking(row: Row): void {
     const { client, pool } = this;
     const session = this.#current();
-    if (session instanceof PinnedSession) return session.handle(row);
-    const mayTrack = client.tracking !== undefined || (pool.set.redirects?.pinning.highest ?? 0) > 0;
-    const write =
-      mayTrack && client.transaction === undefined ? TRACKING_WRITERS.get(row.fullName) : undefined;
-    if (write !== undefined) return replying(write)(client, pool.args);
+    const pinning = pool.set.redirects?.pinning;
+    if (session instanceof PinnedSession || pinning === undefined) return session.handle(row);
+    const write = client.transaction === undefined ? TRACKING_WRITERS.get(row.fullName) : undefined;
+    if (write !== undefined && (pinning.highest > 0 || client.tracking !== undefined))
+      return replying(write)(client, pool.args);
     const { reservedCount } = client.replies;
+    if (write !== undefined && this.#checkedPinningAt !== reservedCount) {
+      this.#checkedPinningAt = reservedCount;
+      return client.loop.postponeUntil(pinning.check());
+    }
     session.handle(row);
     if (client.replies.reservedCount > reservedCount) invalidateReply(client, row);
   }

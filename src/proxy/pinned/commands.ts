@@ -22,7 +22,6 @@ import type { ShardLink } from "../upstream/link.ts";
 import {
   deliverReply,
   ignoreReply,
-  isError,
   ReplyCollector,
   type ReplyReceiver,
 } from "../upstream/reply-collector.ts";
@@ -30,7 +29,7 @@ import { type ReplyRewrite, rewriting } from "../upstream/rewriting.ts";
 import { block } from "./blocking.ts";
 import { CLIENT_LIST_ROUTES } from "./client-list.ts";
 import { planConfigGet, planInfo, planRole } from "./info.ts";
-import { OWNER_PROBE, PING, ping } from "./own-requests.ts";
+import { OWNER_PROBE, PING } from "./own-requests.ts";
 import { PUBSUB_ROUTES } from "./pubsub-commands.ts";
 import { type DataAccess, PLAIN_COMMANDS } from "./request.ts";
 import { searchRouteOf } from "./search.ts";
@@ -156,17 +155,14 @@ const setNoTouch: Writer = (client, args, reply) => {
  */
 const BESIDE_SCRIPTS: PinnedRoute = {
   plan: PLAIN_COMMANDS.read,
-  handle({ client, database: { listedOwner: node }, owner, queue }, _args, row) {
+  handle({ client, database: { listedOwner: node }, queue }) {
     const request = client.request();
     const pendingReply = client.reserveAwaitedReply();
     const link = node.openDedicatedLink({ ...client.profile, database: 0 });
     const receiver = new ReplyCollector((reply, failure) => {
       node.closeDedicatedLink(link);
-      if (failure !== undefined) return queue.submitOwn(request, pendingReply);
-      const deliver = (): void => deliverReply(pendingReply, reply);
-      // The client's next request must not get BUSY for the killed script.
-      if (owner.busy === undefined || isError(reply) || row.fullName === "function|stats") deliver();
-      else void ping(owner.sharedLink).then(deliver, deliver);
+      if (failure === undefined) deliverReply(pendingReply, reply);
+      else queue.submitOwn(request, pendingReply);
     });
     link.send(receiver, request);
   },

@@ -1,14 +1,7 @@
 // Classifies the errors of a pinned database's owner. After a rejection, the request has not run, and a later attempt
 // may succeed. After a refusal, the owner accepts no connection of the client for now, so the client gets the error.
 import { MESSAGE_OUT_OF_ORDER, SLOT_IS_OPEN } from "../../resp/bound-connection.ts";
-import {
-  LOADING,
-  MASTER_DOWN,
-  ReplyError,
-  TOO_MANY_CLIENTS,
-  WAIT_ON_REPLICA,
-  WAITAOF_ON_REPLICA,
-} from "../../resp/errors.ts";
+import { LOADING, MASTER_DOWN, ReplyError, WAIT_ON_REPLICA, WAITAOF_ON_REPLICA } from "../../resp/errors.ts";
 import { ShardError } from "../upstream/destination.ts";
 import { isUnmarkedClusterDown } from "./unbound/errors.ts";
 
@@ -36,4 +29,4 @@ export function refusalIn(error: ReplyError): ReplyError | undefined {
 }
 
 export const isFull = (error: ReplyError): boolean =>
-  error instanceof ShardError && error.shardReply?.startsWith(TOO_MANY_CLIENTS.message) === true;
+  error instanceof ShardError && error.shardReply?.startsWith("ERR max number of clients") === true;

@@ -1,6 +1,6 @@
 // The link through which a proxy and the other proxies of a pinned database ask each other about their clients. The
 // database's owner passes the messages on (server/cluster/bound/relay.ts).
-import { after, monotonicMs, pause, waitAtMost } from "../../io/clock.ts";
+import { monotonicMs, pause, waitAtMost } from "../../io/clock.ts";
 import { contained } from "../../io/fault-domain.ts";
 import {
   RELAY_ATTRIBUTE,
@@ -17,7 +17,7 @@ import type { PushListener, ShardLink } from "../upstream/link.ts";
 import { isPinnedIn } from "../upstream/merged/master-infos.ts";
 import { bulksOf, errorText, isError, ReplyCollector } from "../upstream/reply-collector.ts";
 import type { ProxyShard } from "../upstream/shard.ts";
-import { CHECK_INTERVAL_MS, PinnedDatabase } from "./database.ts";
+import { PinnedDatabase, type StatefulSession } from "./database.ts";
 import { isRejection, refusalIn } from "./rejections.ts";
 
 const PUSH = ">".charCodeAt(0);
@@ -29,10 +29,12 @@ const RETRY_MS = 50;
 /** Returns this proxy's answer to the question of another. */
 export type Responder = (question: string) => Promise<string>;
 
-export class Relay implements PushListener {
+export class Relay implements PushListener, StatefulSession {
+  readonly isInTransit = false;
   /** Defined until the first attempt to join has ended. */
   joining: Promise<void> | undefined;
   isStopped = false;
+  #database: PinnedDatabase;
   #joined: { readonly node: ProxyShard; readonly link: ShardLink; atMs: number } | undefined;
   #questionCount = 0;
   /** By the number of the question. */
@@ -43,22 +45,17 @@ export class Relay implements PushListener {
     private readonly index: number,
     private readonly respond: Responder,
   ) {
+    this.#database = PinnedDatabase.of(pool.set, index);
+    this.#database.addStateful(this);
     this.joining = waitAtMost(FIRST_JOIN_MS, this.#send("join")).then(() => (this.joining = undefined));
-    this.#checkLater();
   }
 
-  get #database(): PinnedDatabase {
-    return PinnedDatabase.of(this.pool.set, this.index);
-  }
-
-  #checkLater(): void {
-    after(CHECK_INTERVAL_MS, () => this.#check(), false);
-  }
-
-  #check(): void {
-    this.isStopped = !isPinnedIn(this.pool.set, this.index) || this.#database.listedOwner.isClosed;
+  check(): void {
+    const database = PinnedDatabase.of(this.pool.set, this.index);
+    this.isStopped = !isPinnedIn(database.set, this.index) || database.listedOwner.isClosed;
+    if (this.isStopped || database !== this.#database) this.#database.removeStateful(this);
     if (this.isStopped) return this.#leave();
-    this.#checkLater();
+    (this.#database = database).addStateful(this);
     const joined = this.#joined;
     const isCurrent = joined?.node === this.#database.listedOwner;
     // A heartbeat also detects a machine that has rebooted, so it does not wait for the previous reply.
@@ -108,7 +105,7 @@ export class Relay implements PushListener {
    */
   async ask(question: string, isAbandoned: () => boolean): Promise<readonly string[]> {
     for (;;) {
-      if (!isPinnedIn(this.pool.set, this.index)) return [];
+      if (this.isStopped || this.#database.listedOwner.isClosed) return [];
       const outcome = await this.#askOnce(question);
       if (!(outcome instanceof ReplyError)) return outcome;
       if (isAbandoned() || !this.#mayPass(outcome)) throw outcome;

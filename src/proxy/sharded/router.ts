@@ -44,6 +44,13 @@ export interface ShardView {
   readonly revision: number;
 }
 
+/** What all sessions of a client share. */
+interface ClientSessions {
+  readonly view: ShardView;
+  /** Resolves when other proxies can list the client in its pinned database. Undefined if there is no need to wait. */
+  untilListed(): Promise<void> | undefined;
+}
+
 export class ShardRouter {
   /** The shard connections that this client shares with other clients. */
   links!: Links;
@@ -63,17 +70,17 @@ export class ShardRouter {
   constructor(
     readonly client: ProxyClient,
     readonly pool: SessionPool,
-    private readonly topology: { readonly view: ShardView },
+    readonly sessions: ClientSessions,
   ) {}
 
   get set(): ShardSet {
-    return this.topology.view.set;
+    return this.sessions.view.set;
   }
 
   /** Returns false if the request needs `updateLinks` first. */
   hasLinksFor({ command }: Row): boolean {
     const basis = this.#basis;
-    if (basis?.view !== this.topology.view || basis.profile !== this.client.profile) return false;
+    if (basis?.view !== this.sessions.view || basis.profile !== this.client.profile) return false;
     const needsUser = this.#needsUser(command);
     if (!needsUser && command.duringMulti === undefined) return true;
     const scriptUser = formatScriptUser(this.client.user);
@@ -88,7 +95,7 @@ export class ShardRouter {
   /** No reply may be pending, because a request on a new link could overtake an earlier one. */
   updateLinks({ command }: Row): void {
     const { id, profile, transaction, user } = this.client;
-    const { view } = this.topology;
+    const { view } = this.sessions;
     const scriptUser = formatScriptUser(user);
     const before = this.#basis;
     if (before === undefined || keyOf(before.profile) !== keyOf(profile)) this.closeDedicatedLinks();

@@ -1,11 +1,13 @@
 // Implements SELECT. Before the first use of a database, checks that it is pinned or that every reachable shard has it.
 import { intAt } from "../../commands/arguments.ts";
 import type { Args } from "../../engine/args.ts";
+import { contained } from "../../io/fault-domain.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import { DATABASE_OUT_OF_RANGE, ReplyError, SELECT_IN_CLUSTER } from "../../resp/errors.ts";
 import type { PendingReply } from "../connection/reply-queue.ts";
-import { deliverReply, errorText, isError, replyWithin } from "../upstream/reply-collector.ts";
+import { ShardError } from "../upstream/destination.ts";
+import { deliverReply, errorText, isError, outcomeWithin } from "../upstream/reply-collector.ts";
 import type { ShardSet } from "../upstream/shard-set.ts";
 import type { ProxyShard } from "../upstream/shard.ts";
 import type { ShardRouter } from "./router.ts";
@@ -17,9 +19,6 @@ const UNREACHABLE = "unreached";
 const PROBE_TIMEOUT_MS = 500;
 /** The errors that do not show whether a shard has the database. */
 const UNAVAILABLE = /^(BUSY|LOADING|MASTERDOWN|MISCONF) /;
-const TRACKING_IS_ON = new ReplyError(
-  "ERR the proxy tracks keys only in pinned databases: send CLIENT TRACKING OFF before SELECT 0",
-);
 
 const warnedSets = new WeakSet<ShardSet>();
 
@@ -35,7 +34,6 @@ function warnOfUnpinned({ pool, set }: ShardRouter, database: number): void {
 export function select(router: ShardRouter, args: Args): void {
   const database = intAt(args, 1);
   if (database < 0) throw DATABASE_OUT_OF_RANGE;
-  if (database === 0 && router.client.tracking !== undefined) throw TRACKING_IS_ON;
   const { redirects, shards } = router.set;
   const pendingReply = router.client.replies.reserve();
   const isKnown = database === 0 || (shards.length === 1 && router.pool.databases.has(database));
@@ -77,14 +75,22 @@ function selectIfPresent(router: ShardRouter, database: number, pendingReply: Pe
 /** Returns the shard's error, or undefined if it has the database. A stalled shard must not block SELECT. */
 async function probeDatabase(shard: ProxyShard, database: number): Promise<string | undefined> {
   const link = shard.openDedicatedLink({ protocol: 2, database });
-  const reply = await replyWithin(PROBE_TIMEOUT_MS, link, PING);
+  const outcome = await outcomeWithin(PROBE_TIMEOUT_MS, link, PING);
   shard.closeDedicatedLink(link);
-  if (reply === undefined) return UNREACHABLE;
-  const text = isError(reply) ? errorText(reply) : undefined;
-  return text !== undefined && (text.startsWith("ERR shard ") || UNAVAILABLE.test(text)) ? UNREACHABLE : text;
+  if (outcome === undefined || outcome instanceof ShardError) return UNREACHABLE;
+  if (outcome instanceof Uint8Array && !isError(outcome)) return undefined;
+  const text = outcome instanceof Uint8Array ? errorText(outcome) : outcome.message;
+  return UNAVAILABLE.test(text) ? UNREACHABLE : text;
 }
 
-function switchDatabase({ client }: ShardRouter, database: number, pendingReply: PendingReply): void {
+function switchDatabase(
+  { client, sessions }: ShardRouter,
+  database: number,
+  pendingReply: PendingReply,
+): void {
   if (client.profile.database !== database) client.profile = { ...client.profile, database };
-  deliverReply(pendingReply, OK);
+  const listed = sessions.untilListed();
+  if (listed === undefined) return deliverReply(pendingReply, OK);
+  client.loop.awaitLatestReply();
+  void listed.then(contained(() => deliverReply(pendingReply, OK)));
 }

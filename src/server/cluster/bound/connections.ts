@@ -65,6 +65,8 @@ export class BoundConnections implements Bindings {
   cluster: BoundCluster | undefined;
   /** The state at the last `update`. */
   readonly #owned = new Set<number>();
+  /** The databases that have had no owner since this node was a solo node. */
+  readonly #unassigned = new Set<number>();
   #wasCutOff = false;
   /** By owned database: this node's term, and then the earlier terms whose writes it has. */
   readonly #terms = new Map<number, readonly string[]>();
@@ -117,10 +119,12 @@ export class BoundConnections implements Bindings {
   update(): void {
     const { state } = this.cluster!;
     for (const [index, slot] of PINNED_SLOTS.entries()) {
-      if (state.solo || state.slots.owner(slot) === state.myself) {
-        this.#owned.add(index + 1);
-        this.#relay.onOwned(index + 1);
-      } else if (this.#owned.delete(index + 1)) this.#onLost(index + 1);
+      const database = index + 1;
+      const owner = state.solo ? state.myself : state.slots.owner(slot);
+      if (owner === state.myself) this.#onOwned(database);
+      else if (this.#owned.delete(database)) this.#onLost(database);
+      if (!state.solo && owner !== undefined) this.#unassigned.delete(database);
+      else if (state.solo) this.#unassigned.add(database);
     }
     const isCutOff = !state.solo && !state.ok && !state.isCurrent;
     if (isCutOff && !this.#wasCutOff)
@@ -130,6 +134,12 @@ export class BoundConnections implements Bindings {
             "this node is cut off from the cluster, so its pinned database may have another owner",
           );
     this.#wasCutOff = isCutOff;
+  }
+
+  #onOwned(database: number): void {
+    if (this.#owned.has(database)) return;
+    this.#owned.add(database);
+    this.#relay.onOwned(database, this.cluster!.state.solo || this.#unassigned.has(database));
   }
 
   #onLost(database: number): void {

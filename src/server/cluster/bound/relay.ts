@@ -10,13 +10,16 @@ import { type ClientConnection, connectionOf } from "../../connections/client.ts
 import { bulk, type NodePubSub } from "../../pubsub/pubsub.ts";
 
 /** The proxies get this long to notice a new owner and to join it. */
-const JOINING_MS = 1500;
+const JOINING_MS = 3000;
 const QUESTION = /^ask \d+ (list|kill|unblock)\b/;
 const ANSWER = /^answer \d+ (\d+) /;
 
 export class ProxyRelay {
   /** By owned database. */
-  readonly #groups = new Map<number, { readonly sinceMs: number; readonly members: Set<ClientConnection> }>();
+  readonly #groups = new Map<
+    number,
+    { readonly readyAtMs: number; readonly members: Set<ClientConnection> }
+  >();
 
   /** @param authorize throws a ReplyError unless the connection's user may run that subcommand of CLIENT */
   constructor(
@@ -24,8 +27,10 @@ export class ProxyRelay {
     private readonly authorize: (client: ClientConnection, subcommand: string) => void,
   ) {}
 
-  onOwned(database: number): void {
-    if (!this.#groups.has(database)) this.#groups.set(database, { sinceMs: steadyMs(), members: new Set() });
+  /** @param isFirstOwner true in a new cluster, where no proxy can have joined another node or process */
+  onOwned(database: number, isFirstOwner: boolean): void {
+    const readyAtMs = steadyMs() + (isFirstOwner ? 0 : JOINING_MS);
+    this.#groups.set(database, { readyAtMs, members: new Set() });
   }
 
   onLost(database: number): void {
@@ -48,7 +53,7 @@ export class ProxyRelay {
     const [, askerId] = ANSWER.exec(message) ?? [];
     if (subcommand === undefined && askerId === undefined) throw SYNTAX;
     const nowMs = steadyMs();
-    if (subcommand !== undefined && nowMs - group.sinceMs < JOINING_MS) throw RELAY_NOT_READY;
+    if (subcommand !== undefined && nowMs < group.readyAtMs) throw RELAY_NOT_READY;
     const recipients = [...group.members].filter((member) =>
       askerId === undefined
         ? member !== client && nowMs - member.lastActiveAtMs < RELAY_SILENCE_MS
