@@ -8,6 +8,7 @@ import type { RawReply } from "../../../resp/reply-reader.ts";
 import { type CopiedShard, type Deployment, proxyRemedyOf } from "../../deployment.ts";
 import { type IndexName, namesText } from "../../index-names.ts";
 import { ownsDatabase } from "../../key-slots.ts";
+import { isUnserved } from "./databases.ts";
 import type { Master } from "./masters.ts";
 
 /** Without OWN, a database also lists the indexes of database 0. */
@@ -53,7 +54,8 @@ export async function readIndexes(masters: readonly Master[]): Promise<LiveIndex
     for (const database of await indexedDatabasesOf({ link, shard })) {
       if (database === 0 || ownsDatabase(shard, database) === false) continue;
       const own = await listIndexes(link, shard, database);
-      if (!isRefusal(own)) indexes.push(...indexesIn(link.checked("FT._LIST", own), database));
+      if (!isRefusal(own) && !isUnserved(own))
+        indexes.push(...indexesIn(link.checked("FT._LIST", own), database));
     }
   return indexes;
 }
