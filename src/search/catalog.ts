@@ -60,6 +60,7 @@ export class Catalogs {
 
   /** Moves the definitions of a pinned database to another stage. An exported database keeps none. */
   move(from: number, to: number): void {
+    this.of(to).replace([], "replayed");
     this.#isMoving = true;
     if (stageOf(to) !== EXPORTED_DATABASE) this.of(to).replace(this.of(from).entries(), "replayed");
     this.of(from).replace([], "replayed");

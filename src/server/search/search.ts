@@ -2,6 +2,7 @@
 // other nodes. The owner of a pinned database answers alone.
 import type { Client, Search } from "../../commands/context.ts";
 import type { PinnedDatabases } from "../../engine/keyspace/pinned-databases.ts";
+import { stageOf } from "../../engine/keyspace/staging.ts";
 import type { Memory } from "../../engine/memory.ts";
 import type { Visibility } from "../../engine/search/model.ts";
 import { monotonicMs, nowMs } from "../../io/clock.ts";
@@ -9,7 +10,7 @@ import { randomHex } from "../../io/random.ts";
 import type { Log } from "../../io/serving/log.ts";
 import { nameText } from "../../rdb/indexes/stored-index.ts";
 import { lowerAscii } from "../../resp/ascii.ts";
-import { LOADING, READ_ONLY_REPLICA, ReplyError, SYNTAX } from "../../resp/errors.ts";
+import { LOADING, NOT_IN_STREAM, READ_ONLY_REPLICA, ReplyError, SYNTAX } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import { parseCursorRequest } from "../../search/aggregate/plan/cursor.ts";
 import { writeCursorReply } from "../../search/aggregate/reply.ts";
@@ -307,6 +308,7 @@ export class NodeSearch implements Search {
   /** Returns the catalog of the selected database. Throws on a writable replica, which must keep its master's. */
   #ownCatalog(client: Client): Catalog {
     if (this.parts.role.isReplica && client.kind !== "master") throw READ_ONLY_REPLICA;
+    if (stageOf(client.database) !== 0) throw NOT_IN_STREAM; // a migration sends definitions as records
     return this.parts.catalogs.of(client.database);
   }
 

@@ -120,6 +120,13 @@ test("an RDB does not give the index to database 0 of an earlier release", () =>
   expect(readFileSync(node.persistence.path, "latin1")).not.toContain("slotmesh-index");
 });
 
+test("a record for a database that cannot have indexes is refused", () => {
+  for (const database of [16, 17, 48])
+    expect(() =>
+      node.layers.persistence.storedCatalog.replay(`slotmesh:db-index ${database} 1 a i SCHEMA n NUMERIC`),
+    ).toThrow("which slotmesh does not have");
+});
+
 test("a solo node with an index outside database 0 does not join a cluster", () => {
   const solo = searchNode(scope, { "cluster-enabled": "yes", "cluster-solo": "yes" });
   solo.must("SELECT 1; FT.CREATE i SCHEMA n NUMERIC");
