@@ -49,7 +49,7 @@ export class EventStream {
     });
   }
 
-  /** The subscriptions continue after a quick restart or failover. Messages in the meantime are lost. */
+  /** The stream ends with an error if it may have missed a message. */
   subscribe(kind: "channel" | "pattern", names: Words): void {
     const { pool } = this;
     const { profile } = this.login;

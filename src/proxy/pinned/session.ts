@@ -84,7 +84,6 @@ export class PinnedSession implements Session, LinkStates, StatefulSession {
     this.subscriptions = new OwnerSubscriptions(client, pool, this.database, this.queue, this);
     this.tracking = new OwnerTracking(client, (reason) => this.owner.closeOwnLink(reason));
     this.#ownerCheck = new OwnerCheck(this.owner);
-    sharded.subscriber.disconnectsOnGap = true;
     sessionsByClient.set(client, new Set([...pinnedSessionsOf(client), this]));
     if (client.tracking !== undefined) this.startChecks();
   }

@@ -10,7 +10,7 @@ import type { SessionPool } from "../sharded/router.ts";
 import { DEFAULT_PROFILE } from "../upstream/profile.ts";
 import { isNotificationChannel } from "../upstream/pubsub/notification-filter.ts";
 import { noSubscriptions, TOPIC_KINDS, type TopicKind } from "../upstream/pubsub/subscriber-link.ts";
-import type { Subscriber } from "../upstream/pubsub/topic.ts";
+import { mayMatchNotifications, type Subscriber } from "../upstream/pubsub/topic.ts";
 import { bulksOf, isError } from "../upstream/reply-collector.ts";
 import { rewriting } from "../upstream/rewriting.ts";
 import type { PinnedDatabase } from "./database.ts";
@@ -164,10 +164,4 @@ export class OwnerSubscriptions implements LinkState {
       for (const name of [...this.#onHub[kind], ...this.client.subscriptions.names[kind]])
         this.#remove(kind, name);
   }
-}
-
-function mayMatchNotifications(kind: TopicKind, name: string): boolean {
-  if (kind !== "pattern") return kind === "channel" && isNotificationChannel(name);
-  const [literal = ""] = name.split(/[*?[\\]/, 1);
-  return ["__key", "__subkey"].some((prefix) => prefix.startsWith(literal) || literal.startsWith(prefix));
 }

@@ -10,9 +10,6 @@ import { TOPIC_KINDS, type TopicKind, VERBS } from "../upstream/pubsub/subscribe
 import { deliverReply } from "../upstream/reply-collector.ts";
 
 export class HubSubscriber implements Subscriber {
-  /** True on a pinned database. A single server's subscriber misses messages only if it is disconnected. */
-  disconnectsOnGap = false;
-
   constructor(
     private readonly client: ProxyClient,
     private readonly hub: PubSubHub,
@@ -29,10 +26,6 @@ export class HubSubscriber implements Subscriber {
 
   disconnect(reason: string): void {
     this.client.disconnect(reason);
-  }
-
-  onGap(reason: string): void {
-    if (this.disconnectsOnGap) this.disconnect(reason);
   }
 
   subscribe(kind: TopicKind, names: readonly string[]): void {

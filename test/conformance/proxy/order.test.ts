@@ -134,20 +134,20 @@ test("a subscriber receives each message once after the proxy reconnects to its 
   const channel = `{${keys[1]}}reconnected`;
   await listener.must("SUBSCRIBE", channel);
   await direct.must("CLIENT", "KILL", "TYPE", "pubsub");
+  await listener.closed;
   await other.must("SUBSCRIBE", channel);
   const isSubscribed = async (): Promise<boolean> => (await direct.ask("PUBLISH", channel, "test")) === 1;
   await eventually(isSubscribed, "the proxy has exactly one subscription again");
   await Bun.sleep(200); // long enough for a duplicate connection to appear
   expect(await direct.ask("PUBLISH", channel, "last")).toBe(1);
-  expect(await publisher.ask("PUBLISH", channel, "last")).toBe(2);
+  expect(await publisher.ask("PUBLISH", channel, "last")).toBe(1);
 });
 
-test("a stalled shard does not block a subscription to another shard's channel, and joins it later", async () => {
+test("a stalled shard does not block a subscription to another shard's channel, which ends when the shard returns", async () => {
   const channel = `{${keys[1]}}stalled`;
-  const [listener, direct] = await Promise.all([proxy.connect(), shards[0]!.connect()]);
+  const listener = await proxy.connect();
   await whileFirstShardStopped(() => listener.must("SUBSCRIBE", channel));
-  await eventually(async () => (await direct.ask("PUBLISH", channel, "late")) === 1);
-  expect(String((await listener.read()).raw)).toContain("late");
+  await eventually(() => listener.isClosed, "the subscriber is disconnected");
 });
 
 test("a half-closed client receives its replies, and requests after QUIT are ignored", async () => {

@@ -112,10 +112,11 @@ test("channels of an ejected shard move to another shard", async () => {
     Promise.all(channels.map((channel) => publisher.ask("PUBLISH", channel, "message")));
   expect(new Set(await reached())).toEqual(new Set([1]));
   await shards[0]!.stop("SIGKILL");
-  await eventually(
-    async () => (await reached()).every((count) => count === 1),
-    "every channel reaches the subscriber",
-  );
+  await listener.closed;
+  await eventually(async () => (await reached()).every((count) => count === 0), "the shard is ejected");
+  const again = await proxy.connect();
+  for (const channel of channels) await again.must("SUBSCRIBE", channel);
+  expect(new Set(await reached())).toEqual(new Set([1]));
 });
 
 test("a client's requests stay in order with multiple server_connections", async () => {

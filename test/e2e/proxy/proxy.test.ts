@@ -339,7 +339,7 @@ test("cluster backend: requests pending on a hung master fail as soon as its rep
   process.kill(pid, "SIGCONT");
 }, 120_000);
 
-test("cluster backend: a shard channel subscription follows its slot to the new owner", async () => {
+test("cluster backend: a shard channel's subscriber is disconnected when its slot moves, and subscribes on the new owner", async () => {
   const { servers, nodes } = await startCluster(scope, { redis: 3 }, 0);
   const proxy = await startProxy(scope, { cluster: [servers[0]!.address] });
   const [early, late, publisher] = await Promise.all([proxy.connect(), proxy.connect(), proxy.connect()]);
@@ -354,8 +354,9 @@ test("cluster backend: a shard channel subscription follows its slot to the new 
   for (const { port } of [to!, from!, other!])
     await redisCli(["-p", port, "cluster", "setslot", slot, "node", to!.id]);
   expect(printable((await late.reply("SSUBSCRIBE", channels[1]!)).raw)).toStartWith("*3");
-  for (const channel of channels)
-    await eventually(() => hasSubscriber(channel), `${channel} has a subscriber`);
+  await early.closed;
+  await late.must("SSUBSCRIBE", channels[0]!);
+  for (const channel of channels) expect(await hasSubscriber(channel)).toBe(true);
 });
 
 test("cluster backend: SSUBSCRIBE fails while nodes disagree about the slot's owner, and succeeds once they agree", async () => {

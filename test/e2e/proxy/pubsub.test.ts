@@ -262,16 +262,16 @@ test("PUBLISH counts the HTTP streams of a cluster", async () => {
   }
 });
 
-test("a master that is down does not fail a subscription, and joins it when it returns", async () => {
+test("a master that is down does not fail a subscription, which ends when the master returns", async () => {
   const { cluster, proxy, client } = await deployCluster();
   const node = cluster.nodes.find(({ slots }) => slots[0]!.start > 0)!;
   const key = NAMES.find((name) => cluster.ownerOf(name) === node)!;
   await node.kill();
   const subscriber = await Subscriber.open(proxy, "PSUBSCRIBE __keyevent*");
   await node.restart();
-  await eventually(
-    async () => (await client.must("SET", key, 1), subscriber.messages.includes(`${SET} ${key}`)),
-  );
+  await subscriber.client.closed;
+  const again = await Subscriber.open(proxy, "PSUBSCRIBE __keyevent*");
+  await eventually(async () => (await client.must("SET", key, 1), again.messages.includes(`${SET} ${key}`)));
 });
 
 test("a shard's NOPERM fails only the subscription that caused it", async () => {

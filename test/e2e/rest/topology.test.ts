@@ -9,16 +9,23 @@ import { loopback, type RawHttp, type RestClient, startRest } from "../../suppor
 
 const scope = fileScope();
 
-/** Publishes until the message arrives, because a subscription resumes with a delay. */
-const untilDelivered = (rest: RestClient, stream: RawHttp, message: string): Promise<unknown> =>
-  eventually(
-    async () => (await rest.must("PUBLISH", "c", message), stream.events.includes(`message,c,${message}`)),
-  );
+async function untilDelivered(rest: RestClient, stream: RawHttp, message: string): Promise<void> {
+  await rest.must("PUBLISH", "c", message);
+  await stream.until(`message,c,${message}`);
+}
 
 async function subscribe(rest: RestClient): Promise<RawHttp> {
   const stream = rest.open("GET /subscribe/c");
   await stream.until("subscribe,c,1");
   return stream;
+}
+
+/** Waits until a stream that may have missed a message has ended. Returns its working replacement. */
+async function resubscribe(rest: RestClient, stream: RawHttp): Promise<RawHttp> {
+  await stream.until("event: error\ndata: ERR the stream has ended because");
+  const next = await subscribe(rest);
+  await untilDelivered(rest, next, "after");
+  return next;
 }
 
 describe("in front of a cluster", () => {
@@ -155,14 +162,13 @@ describe("in front of a cluster", () => {
     for (const node of [target, source]) await node.command("CLUSTER", "SETSLOT", slot, "NODE", target.id);
   });
 
-  test("requests and subscriptions follow a failover", async () => {
-    const stream = await subscribe(rest);
+  test("requests and new subscriptions follow a failover", async () => {
     const key = KEYS.find((each) => cluster.ownerOf(each).slots.some(({ start }) => start === 0))!;
     const [master, replica] = [cluster.ownerOf(key), cluster.replicaOf(key)!];
     await promote(cluster, replica);
     await master.kill();
     expect(await eventually(() => rest.must("GET", key))).toBe(key);
-    await untilDelivered(rest, stream, "after");
+    await untilDelivered(rest, await subscribe(rest), "after");
   });
 });
 
@@ -215,11 +221,12 @@ test("a server may restart and be reset", async () => {
   await server.kill();
   expect(await rest.errorOf("PING")).toStartWith("400 ERR shard 127.0.0.1");
   await server.restart();
-  await untilDelivered(rest, stream, "restarted");
+  await eventually(() => rest.must("PING"));
+  const next = await resubscribe(rest, stream);
   await rest.must("SET", "k", "v");
   expect(await rest.must("INFO", "keyspace")).toContain("db1:keys=1");
   await server.reset();
-  await untilDelivered(rest, stream, "reset");
+  await resubscribe(rest, next);
   expect(await rest.must("DBSIZE")).toBe(0);
 });
 
@@ -237,7 +244,7 @@ test("a solo node may join a cluster", async () => {
   expect(await second.command("GET", "n")).toBe("1");
 });
 
-test("requests and subscriptions follow the master that sentinels report", async () => {
+test("requests and new subscriptions follow the master that sentinels report", async () => {
   const set = await startSentinels({ sentinels: 1, replicas: 1, downAfterMs: 120_000 });
   scope.defer(() => set.stop());
   const [sentinel, master] = [set.sentinels[0]!, set.masters[0]!];
@@ -248,5 +255,5 @@ test("requests and subscriptions follow the master that sentinels report", async
     String(await rest.must("INFO", "server")).includes(`tcp_port:${master.replicaPorts[0]}`),
   );
   expect(await rest.must("SET", "k", "v")).toBe("OK");
-  await untilDelivered(rest, stream, "after");
+  await resubscribe(rest, stream);
 });

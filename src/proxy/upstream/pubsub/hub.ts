@@ -1,6 +1,6 @@
 // Pub/Sub for a pool. The proxy subscribes once for all its clients, on every shard that can publish a message or
 // count its recipients. A topic is a channel, pattern or shard channel; a feed is the subscriber connection to one
-// shard.
+// shard. If a client may have missed a message, the hub disconnects it.
 import { withoutSecret } from "../../../client/redirect.ts";
 import { after, every, pause, type Timer } from "../../../io/clock.ts";
 import { bytesOf } from "../../../resp/byte-text.ts";
@@ -12,6 +12,7 @@ import type { MasterWatcher, ShardSet } from "../shard-set.ts";
 import type { ProxyShard } from "../shard.ts";
 import { BroadcastSource } from "./broadcast-source.ts";
 import { isNotificationChannel, NotificationFilter } from "./notification-filter.ts";
+import { Overlap } from "./overlap.ts";
 import { SubscriberLink, TOPIC_KINDS, type TopicKind, VERBS } from "./subscriber-link.ts";
 import {
   confirm,
@@ -20,6 +21,7 @@ import {
   isActive,
   isConfirmed,
   isSuppliedBy,
+  mayMatchNotifications,
   mayReceiveNotifications,
   measureOutage,
   resolveWaiting,
@@ -46,8 +48,6 @@ const AVOID_SOURCE_MS = 5000;
 /** A silent node is avoided for longer, because each new attempt would cost its subscribers several seconds. */
 const AVOID_SILENT_SOURCE_MS = 60_000;
 const MAX_SILENCE_MS = 4500;
-/** After this much silence, a connected source has left a probe unanswered, and has probably missed broadcasts. */
-const LOSSY_SILENCE_MS = 2500;
 const TICK_MS = 250;
 const WAIT_STEP_MS = 200;
 const POLL_INTERVAL_MS = 5;
@@ -88,26 +88,48 @@ export class PubSubHub implements MasterWatcher {
     private readonly owner?: HubOwner,
   ) {}
 
-  /** Moves subscriptions after a topology change. Subscribes on the new shard before leaving the old one. */
+  /** Moves subscriptions after a topology change. */
   reroute(set: ShardSet): void {
     this.set = set;
-    const interrupted: Topic[] = [];
-    for (const topic of this.#topics.values()) {
-      const before = topic.feeds;
-      const source = topic.required[0]!;
-      this.#subscribeTopic(topic);
-      const wasSilent = source.isConnected && source.silentMs >= LOSSY_SILENCE_MS;
-      if (wasSilent && source !== topic.required[0] && this.#isBroadcast(topic)) interrupted.push(topic);
-      for (const feed of before) if (!topic.feeds.includes(feed)) feed.unsubscribe(topic.kind, topic.name);
+    const interrupted = [...this.#topics.values()].filter((topic) => !this.#move(topic));
+    disconnectClients(interrupted, "its subscription was interrupted until another node took over");
+    this.#closeUnusedFeeds();
+    this.#resolveConfirmed();
+  }
+
+  /** Subscribes on the topic's current shards. Returns false if a feed that it leaves may have missed messages. */
+  #move(topic: Topic): boolean {
+    const { feeds, required, needsAllFeeds } = topic;
+    const working = feeds.filter((feed) => isActive(topic, feed));
+    this.#subscribeTopic(topic);
+    // A source that remains a feed was replaced because it has failed.
+    const hasFailed = required[0] !== topic.required[0] && topic.feeds.includes(required[0]!);
+    let isComplete = !(hasFailed && this.#isBroadcast(topic));
+    for (const feed of topic.feeds) topic.overlap?.feeds.delete(feed);
+    for (const feed of feeds.filter((each) => !topic.feeds.includes(each))) {
+      const isNeeded = needsAllFeeds || required.includes(feed);
+      if (isNeeded && working.includes(feed))
+        (topic.overlap ??= new Overlap(topic)).add(feed, feed === required[0]);
+      else {
+        isComplete &&= !isNeeded;
+        feed.unsubscribe(topic.kind, topic.name);
+      }
     }
-    const used = new Set([...this.#topics.values()].flatMap(({ feeds }) => feeds));
+    return isComplete;
+  }
+
+  #closeUnusedFeeds(): void {
+    const used = new Set(
+      [...this.#topics.values()].flatMap(({ feeds, overlap }) => [
+        ...feeds,
+        ...(overlap?.feeds.keys() ?? []),
+      ]),
+    );
     for (const [shard, feed] of this.#feeds) {
       if (used.has(feed)) continue;
       feed.close();
       this.#feeds.delete(shard);
     }
-    disconnectClients(interrupted, "its subscription was silent until another node took over");
-    this.#resolveConfirmed();
   }
 
   async untilSubscribed(shard: ProxyShard): Promise<void> {
@@ -170,6 +192,8 @@ export class PubSubHub implements MasterWatcher {
         feeds: [],
         required: [],
         unconfirmed: new Set(),
+        skipped: new WeakSet(),
+        needsAllFeeds: false,
         isEstablished: false,
         redirections: 0,
         waiting: [],
@@ -214,6 +238,7 @@ export class PubSubHub implements MasterWatcher {
     this.#patterns.delete(topic);
     if (this.#topics.size === 0) this.set.redirects?.watchers.delete(this);
     for (const feed of topic.feeds) feed.unsubscribe(kind, name);
+    topic.overlap?.unsubscribe();
   }
 
   close(): void {
@@ -241,17 +266,11 @@ export class PubSubHub implements MasterWatcher {
     return feed;
   }
 
-  /** A single server's subscriber misses messages only if it is disconnected, and libraries rely on that. */
   #onFeedLost(feed: SubscriberLink): void {
-    const supplied = [...this.#topics.values()].filter(({ required }) => required[0] === feed);
-    const reason = `its subscription on ${feed.shard.name} was lost`;
-    for (const { clients } of supplied) for (const client of clients) client.onGap?.(reason);
-    // A reply on the next connection would hide the silence.
-    if (feed.silentMs >= LOSSY_SILENCE_MS)
-      disconnectClients(
-        supplied.filter((topic) => this.#isBroadcast(topic)),
-        `${reason} after it had gone silent`,
-      );
+    const topics = [...this.#topics.values()];
+    const supplied = topics.filter((topic) => isSuppliedBy(topic, feed));
+    for (const { feeds, unconfirmed } of topics) if (feeds.includes(feed)) unconfirmed.add(feed);
+    disconnectClients(supplied, `its subscription on ${feed.shard.name} was lost`);
   }
 
   #isBroadcast({ kind }: Topic): boolean {
@@ -264,6 +283,7 @@ export class PubSubHub implements MasterWatcher {
       if (feed.silentMs >= MAX_SILENCE_MS)
         this.#abandon(feed, `no reply within ${MAX_SILENCE_MS} ms`, (topic) => isSuppliedBy(topic, feed));
     }
+    this.#advanceOverlaps();
     const suppliers = new Set<SubscriberLink>();
     for (const topic of this.#topics.values()) {
       if (!this.#isBroadcast(topic)) continue;
@@ -281,6 +301,22 @@ export class PubSubHub implements MasterWatcher {
           (topic) => this.#isBroadcast(topic) && topic.required[0] === feed,
         );
     }
+  }
+
+  #advanceOverlaps(): void {
+    let hasEnded = false;
+    for (const topic of this.#topics.values()) {
+      const { overlap } = topic;
+      if (overlap === undefined) continue;
+      if (!overlap.advance(TICK_MS, isConfirmed(topic))) {
+        if (overlap.ageMs < MAX_SILENCE_MS) continue;
+        overlap.unsubscribe();
+        disconnectClients([topic], `its subscription did not reach another node within ${MAX_SILENCE_MS} ms`);
+      }
+      topic.overlap = undefined;
+      hasEnded = true;
+    }
+    if (hasEnded) this.#closeUnusedFeeds();
   }
 
   /** Closes the subscribers that may have missed messages, and replaces the feed. */
@@ -314,8 +350,8 @@ export class PubSubHub implements MasterWatcher {
     // A transaction, a script or a notification publishes on the shard of its keys.
     if (redirects === undefined) return [topic.kind === "pattern" ? shards : [owner], shards];
     if (topic.kind === "shard") return [[owner], []];
-    // Any node supplies a cluster's broadcasts. With the oldest feed, resharding neither loses nor repeats one.
-    const candidates = [...this.#feeds.keys(), ...shards];
+    // Any node supplies a cluster's broadcasts. A topic keeps its source for as long as possible.
+    const candidates = [...topic.required.map(({ shard }) => shard), ...this.#feeds.keys(), ...shards];
     const source =
       candidates.find((shard) => shards.includes(shard) && !BroadcastSource.of(shard).isAvoided) ??
       shards.find((shard) => this.#feeds.get(shard)?.isConnected) ??
@@ -329,6 +365,7 @@ export class PubSubHub implements MasterWatcher {
     if (mayReceiveNotifications(topic)) this.set.redirects?.watchers.add(this);
     const before = topic.feeds;
     const [required, optional] = this.#shardsOf(topic);
+    topic.needsAllFeeds = this.set.redirects === undefined || mayMatchNotifications(topic.kind, topic.name);
     topic.required = required.map((shard) => this.#feedOf(shard));
     topic.feeds = [...new Set([...required, ...optional].map((shard) => this.#feedOf(shard)))];
     for (const feed of topic.feeds) {
@@ -346,12 +383,10 @@ export class PubSubHub implements MasterWatcher {
     const published = MESSAGES[word];
     if (published !== undefined)
       return this.#onPublished(this.#topics.get(`${published} ${name}`), feed, filter, message);
-    const lost = word === SUNSUBSCRIBE ? this.#topics.get(`shard ${name}`) : undefined;
-    if (lost !== undefined && isActive(lost, feed)) {
-      lost.unconfirmed.add(feed);
-      feed.subscribe(lost.kind, name); // the reply is a redirect to the slot's new owner
-    }
     feed.onConfirmed(word, name);
+    const lost = word === SUNSUBSCRIBE ? this.#topics.get(`shard ${name}`) : undefined;
+    if (lost !== undefined && (isActive(lost, feed) || lost.overlap?.needs(feed) === true))
+      disconnectClients([lost], `the slot of its shard channel has left ${feed.shard.name}`);
     const topic = this.#topicOf(word, name);
     if (topic !== undefined) confirm(topic, feed);
   }
@@ -364,10 +399,11 @@ export class PubSubHub implements MasterWatcher {
   ): void {
     if (topic === undefined) return;
     const { redirects } = this.set;
-    if (redirects === undefined || topic.kind === "shard") return deliver(topic, message);
+    if (redirects === undefined || topic.kind === "shard") return deliver(topic, feed, message);
     const channel = topic.kind === "pattern" ? bulksOf(message, 3)[2]! : topic.name;
-    if (isNotificationChannel(channel)) filter.add(message, redirects, () => deliver(topic, message));
-    else if (feed === topic.required[0]) deliver(topic, message);
+    if (isNotificationChannel(channel)) filter.add(message, redirects, () => deliver(topic, feed, message));
+    else if (feed === topic.required[0] || topic.overlap?.feeds.get(feed) === true)
+      deliver(topic, feed, message);
   }
 
   /** Returns the topic of a subscription request or its confirmation. */

@@ -42,7 +42,7 @@ export class SubscriberLink {
   isUnresponsive = false;
   /** Time since the last reply or message, as counted by `tick`. */
   silentMs = 0;
-  /** Called when an established connection fails. */
+  /** Called when an established connection fails or is replaced. */
   onLost: (() => void) | undefined;
   readonly #subscriptions = noSubscriptions();
   /** The requests that have no reply yet. */
@@ -66,7 +66,7 @@ export class SubscriberLink {
     private readonly onFailure: (error: string) => void,
     private readonly login?: ShardLogin,
   ) {
-    shard.masterChangeListeners.add(this.#reconnect);
+    shard.masterChangeListeners.add(this.#onMasterChanged);
   }
 
   get isConnected(): boolean {
@@ -86,12 +86,13 @@ export class SubscriberLink {
   /** Probes an idle connection. Time is counted in ticks, so that a stall of this process is no silence. */
   tick(elapsedMs: number): void {
     const kind = TOPIC_KINDS.find((each) => this.#subscriptions[each].size > 0);
-    if (kind === undefined) {
+    if (kind === undefined && this.#requests.count === 0) {
       this.silentMs = 0;
       return;
     }
     this.silentMs += elapsedMs;
-    if (this.silentMs < PROBE_AFTER_MS || !this.#isReady || this.#requests.count > 0) return;
+    if (this.silentMs < PROBE_AFTER_MS || !this.#isReady || this.#requests.count > 0 || kind === undefined)
+      return;
     // Another login than the pool's may lack the permission for PING. A repeated subscription has no effect.
     const [name] = this.#subscriptions[kind];
     if (this.login === undefined) this.#request("ping", "");
@@ -128,7 +129,7 @@ export class SubscriberLink {
   }
 
   close(): void {
-    this.shard.masterChangeListeners.delete(this.#reconnect);
+    this.shard.masterChangeListeners.delete(this.#onMasterChanged);
     this.#isClosed = true;
     this.#disconnect();
   }
@@ -142,6 +143,12 @@ export class SubscriberLink {
     this.#hasReplied = false;
     this.#isConfirmed = false;
   }
+
+  readonly #onMasterChanged = (): void => {
+    const wasReady = this.#isReady;
+    this.#reconnect();
+    if (wasReady) this.onLost?.();
+  };
 
   readonly #reconnect = (): void => {
     this.#disconnect();

@@ -2,6 +2,7 @@
 import type { ReplyError } from "../../../resp/errors.ts";
 import type { ConnectionProfile } from "../profile.ts";
 import { isNotificationChannel } from "./notification-filter.ts";
+import type { Overlap } from "./overlap.ts";
 import type { SubscriberLink, TopicKind } from "./subscriber-link.ts";
 
 const PUSH = ">".charCodeAt(0);
@@ -12,9 +13,7 @@ const STABLE_MS = 2500;
 
 export interface Subscriber {
   readonly profile: ConnectionProfile;
-  /** Called if the subscriber may have missed a message. */
-  onGap?(reason: string): void;
-  /** Closes a subscriber whose feed has gone silent. */
+  /** Called if the subscriber may have missed a message. On a single server, only a disconnection causes a gap. */
   disconnect?(reason: string): void;
   push(message: Uint8Array): void;
 }
@@ -28,6 +27,12 @@ export interface Topic {
   required: readonly SubscriberLink[];
   /** The feeds that have not confirmed the subscription yet. */
   readonly unconfirmed: Set<SubscriberLink>;
+  /** The unresponsive feeds without which the clients have received their confirmation. */
+  readonly skipped: WeakSet<SubscriberLink>;
+  /** True if each feed can have messages that the others lack. */
+  needsAllFeeds: boolean;
+  /** Defined while feeds are being replaced. */
+  overlap?: Overlap | undefined;
   /** True once a client has received the confirmation. */
   isEstablished: boolean;
   /** Defined from the failure of a source until another one is stable. */
@@ -38,9 +43,18 @@ export interface Topic {
   waiting: ((error: ReplyError | undefined) => void)[];
 }
 
-/** Each master supplies the notifications of its own keys. Most patterns match none. */
+/** Returns true if the topic's clients miss messages when the feed fails. */
 export const isSuppliedBy = (topic: Topic, feed: SubscriberLink): boolean =>
-  topic.required.includes(feed) || (/^__(sub)?key/.test(topic.name) && isActive(topic, feed));
+  topic.required.includes(feed) ||
+  topic.overlap?.feeds.has(feed) === true ||
+  (topic.needsAllFeeds && topic.feeds.includes(feed) && !topic.unconfirmed.has(feed));
+
+/** Unlike `mayReceiveNotifications`, excludes the patterns that begin like no notification channel. */
+export function mayMatchNotifications(kind: TopicKind, name: string): boolean {
+  if (kind !== "pattern") return kind === "channel" && isNotificationChannel(name);
+  const [literal = ""] = name.split(/[*?[\\]/, 1);
+  return ["__key", "__subkey"].some((prefix) => prefix.startsWith(literal) || literal.startsWith(prefix));
+}
 
 export const mayReceiveNotifications = ({ kind, name }: Topic): boolean =>
   kind === "pattern" || (kind === "channel" && isNotificationChannel(name));
@@ -65,10 +79,13 @@ export function measureOutage(topic: Topic, elapsedMs: number): number {
 }
 
 export function confirm(topic: Topic, feed: SubscriberLink): void {
+  if (topic.skipped.delete(feed) && topic.needsAllFeeds)
+    disconnectClients([topic], `its subscription on ${feed.shard.name} has begun late`);
   if (topic.unconfirmed.delete(feed) && isConfirmed(topic)) resolveWaiting(topic, undefined);
 }
 
-export function deliver({ clients }: Topic, message: Uint8Array): void {
+export function deliver({ clients, overlap }: Topic, feed: SubscriberLink, message: Uint8Array): void {
+  if (overlap?.admit(feed, message) === false) return;
   let pushed: Uint8Array | undefined;
   for (const client of clients) {
     if (client.profile.protocol === 2) client.push(message);
@@ -79,6 +96,7 @@ export function deliver({ clients }: Topic, message: Uint8Array): void {
 export function resolveWaiting(topic: Topic, error: ReplyError | undefined): void {
   topic.redirections = 0;
   topic.isEstablished ||= error === undefined;
+  if (error === undefined) for (const feed of topic.unconfirmed) topic.skipped.add(feed);
   for (const done of topic.waiting.splice(0)) done(error);
 }
 

@@ -43,7 +43,7 @@ const CASES: readonly (readonly [name: string, isClosed: boolean, fault: Fault])
   ],
   ["the source is cut off from the bus", true, isolate(0)],
   ["the source is killed after a silence", true, killAfterSilence],
-  ["the source is killed", false, (_, servers) => servers[0]!.kill()],
+  ["the source is killed", true, (_, servers) => servers[0]!.kill()],
   ["another master is paused", false, (_, servers) => (servers[1]!.process!.isPaused = true)],
   ["another master is cut off from the bus", false, isolate(1)],
   ["the proxy stalls", false, stallProxy],

@@ -223,16 +223,6 @@ scenario("the reply to CLIENT CACHING follows an earlier message", async (sim) =
   expect(client.messages).toEqual(["m"]);
 });
 
-scenario("the proxy logs that a subscriber of database 0 may miss messages", async (sim) => {
-  const { proxy, other } = await startBoth(sim);
-  const subscriber = await proxy.connect();
-  await subscriber.must("SUBSCRIBE", "c");
-  await other.must("CLIENT", "KILL", "TYPE", "pubsub");
-  await sim.sleep(500);
-  expect(sim.lines.filter((line) => line.includes("Subscribers miss its messages"))).toHaveLength(1);
-  expect(subscriber.isClosed).toBe(false);
-});
-
 scenario("a watch on database 0 survives AUTH, but runs no script as the former user", async (sim) => {
   const { proxy } = await startBoth(sim, { users });
   const client = await proxy.connect();

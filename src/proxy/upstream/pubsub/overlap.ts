@@ -1,0 +1,54 @@
+// Moves a topic to other feeds without a gap, after a planned failover, resharding or a reload. The former feeds stay
+// subscribed until the current ones have confirmed and the messages in transit have arrived. Meanwhile, a message
+// arrives on both sides, and only its first copy is delivered.
+import { byteText } from "../../../resp/byte-text.ts";
+import type { SubscriberLink, TopicKind } from "./subscriber-link.ts";
+
+/** Time for a message that a current feed's node had already received to reach a former feed. */
+const TRANSIT_MS = 500;
+
+export class Overlap {
+  /** The former feeds. The value is true for a feed that has supplied a cluster's broadcasts. */
+  readonly feeds = new Map<SubscriberLink, boolean>();
+  ageMs = 0;
+  /** By message: the copies from the former feeds, less those from the current feeds. */
+  readonly #surplus = new Map<string, number>();
+  #confirmedMs = 0;
+  /** Defined once the former feeds have unsubscribed. Their replies prove that they have not stalled. */
+  #catchUpChecks: readonly (() => boolean)[] | undefined;
+
+  constructor(private readonly topic: { readonly kind: TopicKind; readonly name: string }) {}
+
+  add(feed: SubscriberLink, isSource: boolean): void {
+    this.feeds.set(feed, isSource);
+    this.ageMs = this.#confirmedMs = 0;
+    this.#catchUpChecks = undefined;
+  }
+
+  /** Returns true if the feed is a former one that should still be subscribed. */
+  needs(feed: SubscriberLink): boolean {
+    return this.feeds.has(feed) && this.#catchUpChecks === undefined;
+  }
+
+  /** Records a message. Returns false if the other side has already supplied it. */
+  admit(feed: SubscriberLink, message: Uint8Array): boolean {
+    const text = byteText(message);
+    const side = this.feeds.has(feed) ? 1 : -1;
+    const surplus = this.#surplus.get(text) ?? 0;
+    this.#surplus.set(text, surplus + side);
+    return surplus * side >= 0;
+  }
+
+  /** Returns true once the former feeds have delivered their last message. */
+  advance(elapsedMs: number, isConfirmed: boolean): boolean {
+    this.ageMs += elapsedMs;
+    this.#confirmedMs = isConfirmed ? this.#confirmedMs + elapsedMs : 0;
+    if (this.#confirmedMs >= TRANSIT_MS && this.#catchUpChecks === undefined) this.unsubscribe();
+    return this.#catchUpChecks?.every((hasCaughtUp) => hasCaughtUp()) === true;
+  }
+
+  unsubscribe(): void {
+    for (const feed of this.feeds.keys()) feed.unsubscribe(this.topic.kind, this.topic.name);
+    this.#catchUpChecks = Array.from(this.feeds.keys(), (feed) => feed.createCatchUpCheck());
+  }
+}
