@@ -109,6 +109,8 @@ export const STATE_LACKED_RUN = 328;
 export const STATE_LACKED_PAGES = 332;
 /** f64: the time for keys' TTLs and for streams. It is later than STATE_NOW_MS only if a long script has advanced it. */
 export const STATE_COMMAND_MS = 336;
+/** u32: non-zero if the client's next request may reach another process (keyspace/cursortag.ts). */
+export const STATE_TAGS_CURSORS = 344;
 /** u32: the number of prefixes in STATE_KEY_FILTER. With none, every modified key is reported. */
 export const STATE_KEY_FILTER_COUNT = 1004;
 /** Up to MAX_KEY_PREFIXES prefixes (keyspace/keyfilter.ts) of KEY_PREFIX_BYTES each: | length u8 | bytes | */

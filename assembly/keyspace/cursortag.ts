@@ -1,13 +1,14 @@
-// Each process has its own hash order, and a client of a pinned database keeps its connection when the database
-// moves. There, a cursor of HSCAN, SSCAN or ZSCAN identifies its hash order, and a foreign cursor restarts the scan.
+// Each process has its own hash order, but a client of the proxy keeps its connection when a key moves. For such a
+// client, a cursor of HSCAN, SSCAN or ZSCAN identifies its hash order, and a foreign cursor restarts the scan.
 //
 //   cursor: | scan group | tag (16 bits) |
-import { STATE_DB, STATE_PINS_DATABASES } from "../abi";
+import { STATE_DB, STATE_PINS_DATABASES, STATE_TAGS_CURSORS } from "../abi";
 import { hashOf } from "../base/siphash";
 
 const TAG_BITS: u64 = 16;
 
 function isTagged(): bool {
+  if (load<u32>(STATE_TAGS_CURSORS) != 0) return true;
   return load<u32>(STATE_PINS_DATABASES) != 0 && load<u32>(STATE_DB) != 0;
 }
 

@@ -15,6 +15,7 @@ import type { PsyncRequest } from "../replication/psync.ts";
 import type { LinkState } from "../replication/replica.ts";
 import type { CompatVersion } from "../resp/compatibility.ts";
 import type { Reply, Slice } from "../resp/reply.ts";
+import type { Sharding } from "../resp/sharded-connection.ts";
 import type { Blocking } from "./blocking.ts";
 import type { Migration, Restores, SlotMigrations } from "./migration.ts";
 import type { Administration, SlotStats } from "./administration.ts";
@@ -122,6 +123,8 @@ export interface Client {
   name: string;
   /** See resp/tool-name.ts. It outlasts a later name, such as that of a read-only token. */
   toolName?: string;
+  /** Defined if the client regards this node as one shard of a database. */
+  sharding?: Sharding | undefined;
   /** The client library's name and version from CLIENT SETINFO. Empty if not set. */
   libraryName: string;
   libraryVersion: string;

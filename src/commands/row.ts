@@ -248,3 +248,10 @@ export interface Command {
 /** Returns the value of a command's `request_policy` or `response_policy` tip, such as `all_shards`. */
 export const policyOf = (command: Command | undefined, kind: "request" | "response"): string | undefined =>
   command?.tips?.find((tip) => tip.startsWith(`${kind}_policy:`))?.split(":")[1];
+
+/** Returns true if a command reads or writes all keys of a database, like KEYS and FLUSHALL. */
+export function coversKeyspace(command: Command): boolean {
+  const { keys = [], flags, name } = command;
+  const usesData = flags.includes("readonly") || flags.includes("write");
+  return usesData && keys.length === 0 && (policyOf(command, "request") !== undefined || name === "swapdb");
+}

@@ -264,6 +264,7 @@ const monitoring = {
   "lua-memory-limit": row(memory({ min: 4194304 }), "256mb"),
   "lua-load-limit": row(memory({}), "0"),
   "lua-write-limit": row(memory({}), "0"),
+  "refuse-partial": yes(),
   "busy-reply-threshold": count(5000, 0, LONG_MAX, { alias: "lua-time-limit" }),
   "acl-pubsub-default": row(choice("allchannels", "resetchannels"), "resetchannels"),
   "acllog-max-len": count(128, 0, LONG_MAX),

@@ -57,7 +57,7 @@ export class Pool implements SessionPool {
   readonly notificationHub: PubSubHub;
   readonly recipients: Recipients;
   readonly scripts: ScriptCache;
-  readonly partialAnswers: PartialAnswers;
+  readonly partialAnswers = new PartialAnswers();
   readonly hubs = new Set<PubSubHub>();
   readonly requests = new RequestTable();
   readonly args = new Args(this.requests);
@@ -93,7 +93,6 @@ export class Pool implements SessionPool {
     this.hubs.add((this.notificationHub = new PubSubHub(this.set)));
     this.recipients = new Recipients(this.hubs, this.notificationHub);
     this.scripts = new ScriptCache(log);
-    this.partialAnswers = new PartialAnswers(log);
   }
 
   get port(): number {

@@ -43,6 +43,7 @@ export function readBackend(flags: Flags): RestBackend {
     ],
     sentinel: masterName === undefined ? undefined : { ...sentinelLogin, tls, tlsServerName, masterName },
     database: readNumber(flags, "db", 0, MAX_COUNT) ?? Number(URL_DATABASE.exec(url ?? "")?.[1] ?? 0),
+    refusesPartial: !flags.has("allow-partial"),
   };
 }
 

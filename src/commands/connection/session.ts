@@ -12,6 +12,7 @@ import {
 } from "../../resp/errors.ts";
 import { REDIS_VERSIONS } from "../../resp/compatibility.ts";
 import type { Reply } from "../../resp/reply.ts";
+import { SHARDING_FIELD, shardingIn } from "../../resp/sharded-connection.ts";
 import { isToolName } from "../../resp/tool-name.ts";
 import { intAt, redactAfter } from "../arguments.ts";
 import { parseClientName } from "./clients.ts";
@@ -78,6 +79,7 @@ export function hello(ctx: Context, args: Args, reply: Reply): void {
   if (!client.authenticated) throw HELLO_NO_AUTH;
   client.name = name;
   if (isToolName(name)) client.toolName = name;
+  client.sharding = shardingIn(name) ?? client.sharding;
   client.protocol = version === 3n ? 3 : 2;
   reply.protocol = client.protocol;
   writeHello(ctx, reply);
@@ -86,7 +88,7 @@ export function hello(ctx: Context, args: Args, reply: Reply): void {
 function writeHello({ client, server }: Context, reply: Reply): void {
   const { mode } = server.admin.config;
   const zone = server.admin.config.text("availability-zone");
-  reply.map((mode === "sentinel" ? 6 : 7) + (zone === "" ? 0 : 1));
+  reply.map((mode === "sentinel" ? 6 : 7) + (zone === "" ? 0 : 1) + (client.sharding === undefined ? 0 : 1));
   reply.bulk("server");
   reply.bulk("redis");
   reply.bulk("version");
@@ -103,6 +105,10 @@ function writeHello({ client, server }: Context, reply: Reply): void {
   }
   reply.bulk("modules");
   writeModules(mode === "sentinel" ? [] : modulesInHello(server.compatVersion, BUILT_IN_MODULES), reply);
+  if (client.sharding !== undefined) {
+    reply.bulk(SHARDING_FIELD);
+    reply.bulk(client.sharding);
+  }
   if (zone === "") return;
   reply.bulk("availability_zone");
   reply.bulk(zone);
@@ -113,6 +119,7 @@ export function reset(ctx: Context, _args: Args, reply: Reply): void {
   const { client } = ctx;
   client.name = "";
   client.toolName = "";
+  client.sharding = undefined;
   client.database = 0;
   client.readsReplica = false;
   client.fillsSlots = false;

@@ -8,8 +8,8 @@ import { ReplyReader } from "../../resp/reply-reader.ts";
 import type { ClientConnection } from "../../server/connections/client.ts";
 import type { EmbeddedNode } from "../nodes/node.ts";
 
-/** What ASKING and READONLY would set. */
-export type ClientFlags = Partial<Pick<ClientConnection, "asking" | "readsReplica">>;
+/** What ASKING, READONLY and the proxy's handshake would set. */
+export type ClientFlags = Partial<Pick<ClientConnection, "asking" | "readsReplica" | "sharding">>;
 
 export interface Exchange {
   /** The encoded reply. Rejects with an Error if the node stops or disconnects the client first. */

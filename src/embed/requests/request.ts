@@ -34,12 +34,14 @@ export class Request {
   /**
    * Throws an Error if the command concerns the state of a connection.
    * @param node a running node, whose command names apply
+   * @param flags apply on every node
    */
   constructor(
     readonly encoded: Uint8Array,
     readonly database: number,
     node: EmbeddedNode,
     readonly listener: RequestListener,
+    private readonly flags: ClientFlags,
   ) {
     const args = (this.args = decodeRequest(encoded));
     const table = (this.table = node.running.layers.base.table);
@@ -50,7 +52,10 @@ export class Request {
 
   /** Runs the request, or one part of it, on a node. Resolves with the encoded reply. */
   runOn(node: EmbeddedNode, flags?: ClientFlags, encoded = this.encoded): Promise<Uint8Array> {
-    const { reply, isWaiting } = (this.#latest = exchange(node, encoded, this.database, flags));
+    const { reply, isWaiting } = (this.#latest = exchange(node, encoded, this.database, {
+      ...this.flags,
+      ...flags,
+    }));
     // Only a later call may be able to end the wait: LPUSH, CLIENT UNPAUSE, SCRIPT KILL or an ABORT.
     if (isWaiting && this.#mayWaitForCall(node)) this.listener.onBlocked();
     return reply;

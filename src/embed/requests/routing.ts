@@ -14,7 +14,7 @@ export async function send(
   listener: RequestListener,
 ): Promise<CommandReply> {
   const runOn = async (node: EmbeddedNode): Promise<CommandReply> =>
-    decodeReply(await new Request(encoded, database, node, listener).runOn(node, { readsReplica: true }));
+    decodeReply(await new Request(encoded, database, node, listener, { readsReplica: true }).runOn(node));
   if (target instanceof EmbeddedNode) return await runOn(target);
   switch (target.kind) {
     case "server":
@@ -25,7 +25,10 @@ export async function send(
       const nodes = dataNodesOf(target);
       const running = nodes.find(({ isRunning }) => isRunning);
       if (running === undefined) throw new Error("no node of the cluster is running");
-      return await runOnCluster(new Request(encoded, database, running, listener), nodes);
+      return await runOnCluster(
+        new Request(encoded, database, running, listener, { sharding: "slot" }),
+        nodes,
+      );
     }
     default:
       return target satisfies never;

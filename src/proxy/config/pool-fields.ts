@@ -27,7 +27,7 @@ export const DEFAULTS = {
   sentinel_user: "",
   sentinel_auth: "",
   fan_out: false,
-  refuse_partial: false,
+  refuse_partial: true,
   compat_version: "7.0",
   stats_port: 0,
   workers: 1,

@@ -3,12 +3,12 @@
 // removed between calls, so the cursor identifies the current shard by hashes, not by index:
 //
 //   cursor = the shard's own cursor * 2^30 + mark, below 2^64; 0 starts and ends an iteration
-//   mark   = hash of the shard's name, 12 bits | hash of its address, 18 bits
+//   mark   = hash of the shard's name, 12 bits | hash of its address and run ID, 18 bits
 //
 // Shards are scanned in an order that depends only on their names, so a shard that is present throughout is
-// never skipped. After a failover, the same name refers to another server, for which the old server's cursor
-// is meaningless. That shard is scanned again from the start, and some keys are returned twice, which SCAN
-// allows.
+// never skipped. After a failover or a restart, the same name refers to another process, for which the old
+// cursor is meaningless. That shard is scanned again from the start, and some keys are returned twice, which
+// SCAN allows.
 import { hashNamed } from "./hashes.ts";
 
 export interface ScanPosition {
@@ -32,6 +32,7 @@ function hashOf(text: string, bits: number): number {
 
 export interface ScannedShard {
   readonly name: string;
+  /** Changes whenever another process serves the shard. */
   readonly address: string;
 }
 

@@ -11,12 +11,14 @@
 // those slots. If that slot moves away, the master comes later in the order and is scanned again from cursor 0. A master never moves to an earlier position, so no master is skipped.
 //
 // Phase 1 lists the keys of each slot that has moved since the start, one slot at a time, at the slot's
-// current owner.
+// current owner. A restart of a master counts as a move of its slots. To a proxy that is younger than the iteration,
+// all slots have moved. It sets the master's cursor to `LISTS_ALL`, so that an older proxy also lists them all.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 
 const SLOT_BITS = 14n;
 const START_TIME_BITS = 17n;
 const MASTER_CURSOR_SHIFT = 32n;
+const LISTS_ALL = 1n;
 
 export interface SlotScanPosition {
   /** Start time of the iteration, as Unix time in seconds. */
@@ -73,7 +75,9 @@ function positionAfter(
   after: number,
 ): SlotScanPosition {
   const slot = nextSlot(history, startedAtSeconds, after);
-  return { startedAtSeconds, isListing: slot === undefined, slot: slot ?? 0, masterCursor: 0n };
+  if (slot !== undefined) return { startedAtSeconds, isListing: false, slot, masterCursor: 0n };
+  const haveAllMoved = nextSlot(history, startedAtSeconds, -1) === undefined;
+  return { startedAtSeconds, isListing: true, slot: 0, masterCursor: haveAllMoved ? LISTS_ALL : 0n };
 }
 
 /** Decodes a client's cursor into the position at which the iteration continues. */
@@ -90,7 +94,9 @@ export function slotPositionAt(
   const startedAtSeconds = now - Number(BigInt.asUintN(Number(START_TIME_BITS), BigInt(now) - encodedStart));
   if (!isListing && hasMoved(history, slot, startedAtSeconds))
     return positionAfter(history, startedAtSeconds, slot);
-  return { startedAtSeconds, isListing, slot, masterCursor: cursor >> MASTER_CURSOR_SHIFT };
+  const masterCursor = cursor >> MASTER_CURSOR_SHIFT;
+  const listsAll = isListing && masterCursor === LISTS_ALL;
+  return { startedAtSeconds: listsAll ? 0 : startedAtSeconds, isListing, slot, masterCursor };
 }
 
 /**

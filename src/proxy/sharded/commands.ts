@@ -47,6 +47,12 @@ const loadScript: ShardedHandler = (session, args, row) => {
   onAllShards("any")(session, args, row);
 };
 
+/** Ignores `read_from`. A cursor starts again on each other node, so a scan that alternates would never end. */
+const scanMembers: ShardedHandler = ({ client, router, transaction }, _args, row) =>
+  client.transaction === undefined
+    ? router.forward(router.partitionOfArg(1), client.replies.reserve())
+    : transaction.add(row);
+
 /** Routes by channel name. */
 const publish =
   (kind: PublishRequest["kind"]): ShardedHandler =>
@@ -80,6 +86,7 @@ const HANDLERS: ReadonlyMap<string, ShardedHandler> = new Map<string, ShardedHan
       outsideTransaction(({ subscriber }, args) => subscriber.unsubscribe(kind, topicsOf(args))),
     ],
   ]),
+  ...["hscan", "sscan", "zscan"].map((name) => [name, scanMembers] as const),
   ["publish", publish("channel")],
   ["spublish", publish("shard")],
   ["script|load", loadScript],

@@ -1,14 +1,12 @@
-// Finds the requests that see one shard although they need all: a script without keys that visibly covers the whole
-// keyspace, and SORT with patterns that may name keys of other shards. Earlier releases ran them, so the proxy only
-// logs a warning, unless `refuse_partial` is set.
-import { policyOf } from "../../commands/row.ts";
+// Refuses the requests that would see one shard although they need all. A slotmesh node checks the calls of its
+// scripts itself. For other servers and earlier releases, the proxy searches the source of a script without keys.
+import { coversKeyspace } from "../../commands/row.ts";
 import type { CommandTable, Row } from "../../commands/table.ts";
 import { digest } from "../../io/hash.ts";
-import type { Log } from "../../io/serving/log.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { ReplyError } from "../../resp/errors.ts";
-import type { ClientPool } from "../connection/client.ts";
-import type { ShardSet } from "../upstream/shard-set.ts";
+import type { ClientPool, ProxyClient } from "../connection/client.ts";
+import type { Links, ShardSet } from "../upstream/shard-set.ts";
 import { hasUnconfinedPatterns } from "./sort-patterns.ts";
 
 /** Matches a comment, a string, or a call with a literal command name. Only the call has groups. */
@@ -20,16 +18,14 @@ const MAX_DIGESTS = 10_000;
 function keyspaceCallOf(source: string, table: CommandTable): string | undefined {
   for (const [, , name] of source.matchAll(TOKEN)) {
     const row = name === undefined ? undefined : table.named(name);
-    if (row === undefined) continue;
-    const { keys = [], flags } = row.command;
-    const usesData = flags.includes("readonly") || flags.includes("write");
-    if (usesData && keys.length === 0 && policyOf(row.command, "request") !== undefined)
-      return row.fullName.toUpperCase();
+    if (row !== undefined && coversKeyspace(row.command)) return row.fullName.toUpperCase();
   }
   return undefined;
 }
 
 interface RequestRouter {
+  readonly client: ProxyClient;
+  readonly links: Links;
   readonly pool: ClientPool;
   readonly set: ShardSet;
   crossSlotError(subject: string): ReplyError;
@@ -38,9 +34,8 @@ interface RequestRouter {
 export class PartialAnswers {
   /** The result of `keyspaceCallOf` by SHA1, for the scripts that have such a call. */
   readonly #keyspaceCalls = new Map<string, string>();
-  #hasWarned = false;
-
-  constructor(private readonly log: Log) {}
+  /** For a postponed request: why its shard was unreachable. */
+  readonly #failures = new WeakMap<ProxyClient, ReplyError>();
 
   /** Remembers a script for EVALSHA. Returns its first command that needs the keys of all shards. */
   inspect(source: string, table: CommandTable): string | undefined {
@@ -50,19 +45,23 @@ export class PartialAnswers {
     return name;
   }
 
-  /** Checks the current request, which runs on the partition. Throws a ReplyError to refuse it. */
-  check(router: RequestRouter, row: Row, partition: number): void {
-    const { name, refusesPartial } = router.pool.settings;
-    if (router.set.shards.length === 1 || (this.#hasWarned && !refusesPartial)) return;
-    const error = hasUnconfinedPatterns(router.set, router.pool.args, row, partition)
-      ? router.crossSlotError("the key of SORT and the keys of its patterns")
-      : this.#scriptError(router, row);
-    if (error === undefined) return;
-    if (refusesPartial) throw error;
-    this.#hasWarned = true;
-    this.log.warn(
-      `Pool ${name}: a request may have got a partial answer. A proxy with 'refuse_partial: true' replies: ${error.message}`,
+  /** Checks the current request. Returns false if it was postponed. Throws a ReplyError to refuse it. */
+  admit(router: RequestRouter, row: Row, partition: number): boolean {
+    const { client, links, pool, set } = router;
+    if (set.shards.length === 1 || set.shards[0]!.sharding === "unchecked") return true;
+    if (hasUnconfinedPatterns(set, pool.args, row, partition))
+      throw router.crossSlotError("the key of SORT and the keys of its patterns");
+    const link = links.writes[partition]!;
+    const error = link.isOpen && link.checksScripts ? undefined : this.#scriptError(router, row);
+    if (error === undefined) return true;
+    const failure = link.isOpen ? error : this.#failures.get(client);
+    this.#failures.delete(client);
+    if (failure !== undefined) throw failure;
+    // Only the handshake shows whether the shard checks the script itself.
+    client.loop.postponeUntil(
+      link.untilOpen().catch((reason: ReplyError) => this.#failures.set(client, reason)),
     );
+    return false;
   }
 
   #scriptError(
@@ -76,7 +75,7 @@ export class PartialAnswers {
         : this.#keyspaceCalls.get(args.latin1(1).toLowerCase());
     if (name === undefined) return undefined;
     return new ReplyError(
-      `ERR a script without keys runs on one shard, so its ${name} would miss the others: send ${name} outside the script, or pass a key to choose a shard`,
+      `ERR a script without keys runs on one shard, so its ${name} would miss the others: send ${name} outside the script, pass a key to choose a shard, or set 'refuse_partial: false'`,
     );
   }
 }

@@ -11,6 +11,7 @@ import { encodeRequest, type Part } from "../../resp/encode.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import { readReply } from "../../resp/reply-reader.ts";
 import type { Reply } from "../../resp/reply.ts";
+import type { PendingReply } from "../connection/reply-queue.ts";
 import { wordsOf } from "../routing/request-table.ts";
 import { ShardOrder } from "../routing/shard-scan.ts";
 import {
@@ -24,6 +25,7 @@ import {
   type SlotScanPosition,
 } from "../routing/slot-scan.ts";
 import type { ShardLink } from "../upstream/link.ts";
+import { checkProcess } from "../upstream/process-check.ts";
 import { DEFAULT_PROFILE } from "../upstream/profile.ts";
 import {
   bulksOf,
@@ -52,38 +54,60 @@ export function scan(router: ShardRouter, args: Args): void {
   if (slots !== undefined) {
     const stop = slotPositionAt(cursor, slots, nowMs());
     if (stop.isListing) return listMoved(router, args, slots, stop);
-    const link = router.links.writes[stop.slot]!;
-    return step(router, args, link, stop.masterCursor, (local) => cursorAfter(stop, local, slots));
+    return step(router, args, stop.slot, stop.masterCursor, (local) => cursorAfter(stop, local, slots));
   }
-  const order = new ShardOrder(
-    shards.map(({ name, address }) => ({
-      name,
-      address: address === undefined ? "" : addressText(address),
-    })),
-  );
+  const order = orderOf(shards);
   const stop = order.positionAt(cursor);
   if (stop === undefined) return router.client.reply((reply) => writeKeys(reply, 0n, []));
-  step(router, args, router.links.all[stop.index]!, stop.shardCursor, (local) =>
-    order.cursorAfter(stop, local),
+  const { runId } = shards[stop.index]!;
+  step(router, args, stop.index, stop.shardCursor, (local) =>
+    // If another process has answered, the outdated mark makes the next call start this shard again.
+    stop.shardCursor !== 0n && shards[stop.index]!.runId !== runId
+      ? order.cursorAfter(stop, stop.shardCursor)
+      : orderOf(shards).cursorAfter(stop, local),
   );
 }
 
+const orderOf = (shards: readonly ProxyShard[]): ShardOrder =>
+  new ShardOrder(
+    shards.map(({ name, address, runId = "" }) => ({
+      name,
+      address: `${address === undefined ? "" : addressText(address)}${runId}`,
+    })),
+  );
+
 /**
- * Runs one SCAN call on a shard.
+ * Runs one SCAN call on the shard of a partition.
  * @param after converts the shard's next cursor to the client's cursor
  */
 function step(
-  router: ShardRouter,
+  { client, links, set }: ShardRouter,
   args: Args,
-  link: ShardLink,
+  partition: number,
   local: bigint,
   after: (local: bigint) => bigint,
 ): void {
   const words = wordsOf(args);
   words[1] = bytesOf(String(local));
-  const pendingReply = router.client.replies.reserve();
-  const receiver = new ReplyCollector((reply) => deliverReply(pendingReply, withCursor(reply, after)));
-  link.send(receiver, encodeRequest(words));
+  const [shard, link] = [set.shardAt(partition), links.writes[partition]!];
+  replyWith(
+    client.replies.reserve(),
+    queryOn(link, words).then(async (reply) => {
+      await checkProcess(set, shard, link);
+      return withCursor(reply, after);
+    }),
+  );
+}
+
+/** @param reply may reject with a ReplyError */
+function replyWith(pendingReply: PendingReply, reply: Promise<Uint8Array>): void {
+  void reply.then(
+    (bytes) => deliverReply(pendingReply, bytes),
+    (error: unknown) => {
+      if (!(error instanceof ReplyError)) throw error;
+      pendingReply.fail(error);
+    },
+  );
 }
 
 function writeKeys(reply: Reply, cursor: bigint, keys: readonly string[]): void {
@@ -102,18 +126,14 @@ function listMoved(
 ): void {
   const { patternAt, type, count } = readOptions(args, router.pool.settings.compatVersion);
   const glob = patternAt === undefined ? undefined : new Glob(args.bytes(patternAt));
-  const pendingReply = router.client.replies.reserve();
-  const sendReply = (reply: Uint8Array): void => deliverReply(pendingReply, reply);
-  void movedKeys(router, slots, stop, count)
-    .then(async ({ keys, next }) => {
+  replyWith(
+    router.client.replies.reserve(),
+    movedKeys(router, slots, stop, count).then(async ({ keys, next }) => {
       const matching = keys.filter((key) => glob === undefined || glob.matches(bytesOf(key)));
       const chosen = type === undefined ? matching : await filterByType(router, type, matching);
-      sendReply(router.pool.encodeReply(2, (reply) => writeKeys(reply, next, chosen)));
-    })
-    .catch((error: unknown) => {
-      if (!(error instanceof ReplyError)) throw error;
-      pendingReply.fail(error);
-    });
+      return router.pool.encodeReply(2, (reply) => writeKeys(reply, next, chosen)).slice();
+    }),
+  );
 }
 
 interface Moved {
@@ -132,10 +152,11 @@ async function movedKeys(
   stop: SlotScanPosition,
   count: number,
 ): Promise<Moved> {
+  if (!set.isLocated) await set.redirects?.syncMasters(); // the seeds may be only some of the masters
   const { shards, redirects } = set;
   // The pool's user lists the keys, so a client with its own login must first prove that it may scan.
   if (profile.login !== undefined) await queryOn(shards[0]!.link(profile, 0), ["SCAN", 0, "COUNT", 1]);
-  const masters = await Promise.all(shards.map(fetchMasterSlots));
+  const masters = await Promise.all(shards.map((shard) => fetchMasterSlots(set, shard)));
   const owners: (MasterSlots | undefined)[] = Array.from({ length: SLOT_COUNT });
   for (const master of masters) for (const slot of master.local.served) owners[slot] = master;
   const isLost = (_: unknown, slot: number): boolean =>
@@ -178,8 +199,10 @@ interface MasterSlots {
   readonly local: OwnSlots;
 }
 
-async function fetchMasterSlots(shard: ProxyShard): Promise<MasterSlots> {
-  return { shard, local: readOwnSlots(String(readReply(await query(shard, "CLUSTER", "NODES")))) };
+async function fetchMasterSlots(set: ShardSet, shard: ProxyShard): Promise<MasterSlots> {
+  const local = readOwnSlots(String(readReply(await query(shard, "CLUSTER", "NODES"))));
+  await checkProcess(set, shard, shard.link(DEFAULT_PROFILE, 0));
+  return { shard, local };
 }
 
 /** @param shards the migration's source, then its target; in this order, a moving key cannot be missed */

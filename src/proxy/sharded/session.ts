@@ -69,7 +69,7 @@ export class ShardedSession implements Session {
       case "whole": {
         const partition = router.partitionOfKeys(row.id);
         if ((flags & flagBit.blocking) !== 0) return router.forwardDedicated(partition, true);
-        pool.partialAnswers.check(router, row, partition);
+        if (!pool.partialAnswers.admit(router, row, partition)) return;
         return router.forward(partition, client.replies.reserve(), flags, router.observeScripts(row));
       }
       case "split":

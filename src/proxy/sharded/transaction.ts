@@ -75,7 +75,7 @@ export class ShardedTransaction {
         `ERR the proxy does not support '${row.fullName}' inside a transaction: it cannot be routed to a single shard`,
       );
     const partition = router.partitionOfKeys(row.id);
-    pool.partialAnswers.check(router, row, partition);
+    if (!pool.partialAnswers.admit(router, row, partition)) return;
     const placement = this.#placementOf(client.transaction!.queue);
     if (partition !== (placement.partition ??= partition))
       throw router.crossSlotError("the keys of a transaction");

@@ -3,6 +3,7 @@ import { type Address, addressText } from "../../client/address.ts";
 import type { FaultDomain } from "../../io/fault-domain.ts";
 import { fromUnicode } from "../../resp/byte-text.ts";
 import { ReplyError } from "../../resp/errors.ts";
+import type { Sharding } from "../../resp/sharded-connection.ts";
 import type { ClusterIdentity } from "./cluster-identity.ts";
 import type { ConnectOptions } from "./connect-options.ts";
 
@@ -40,6 +41,7 @@ export interface Destination {
   readonly confirmation: Promise<void> | undefined;
   /** Undefined unless the shard is a cluster node. */
   readonly identity: ClusterIdentity<Destination> | undefined;
+  readonly sharding: Sharding;
   readonly connectOptions: ConnectOptions;
   readonly connectTimeoutMs: number;
   readonly counts: Counts;

@@ -9,6 +9,7 @@ import { BIND_ATTRIBUTE, LINK_ATTRIBUTE } from "../../resp/bound-connection.ts";
 import { bytesOf, byteText } from "../../resp/byte-text.ts";
 import { encodeRequest, type Part } from "../../resp/encode.ts";
 import { ReplyError, withoutArguments } from "../../resp/errors.ts";
+import { SHARDING_FIELD, shardingName } from "../../resp/sharded-connection.ts";
 import { NOT_A_MEMBER } from "./cluster-identity.ts";
 import { type Destination, shardError, UnreachableError } from "./destination.ts";
 import type { ConnectionProfile } from "./profile.ts";
@@ -43,6 +44,8 @@ export class Handshake {
   hasExtensions = false;
   /** True if the profile has a script user, and the shard is not known to apply it. */
   deniesScripts = false;
+  /** True if the node refuses the calls of a script that would see only this shard. */
+  checksScripts = false;
   /** The steps whose replies still count. */
   #round: readonly Step[] | undefined;
 
@@ -123,6 +126,12 @@ export class Handshake {
         onReply: (error) => {
           if (error !== "" && !isNoPasswordError(error)) this.#onLoginRefused(error);
         },
+      };
+    // Later steps may replace the name. The mark stays.
+    if (profile.isPinned !== true)
+      yield {
+        request: ["HELLO", 2, "SETNAME", shardingName(destination.sharding)],
+        onReply: (_, reply) => void (this.checksScripts = byteText(reply).includes(SHARDING_FIELD)),
       };
     const { identity } = destination;
     if (identity === undefined) return;

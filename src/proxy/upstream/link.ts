@@ -49,6 +49,8 @@ export class ShardLink {
   isBound = false;
   /** True if that node also orders messages and relays the proxies' questions, which release 0.4.0 does not. */
   hasExtensions = false;
+  /** True if the node of the latest connection refuses partial answers in scripts. */
+  checksScripts = false;
   #deniesScripts = false;
   /** The receiver of the reply or push message that has arrived in part. */
   #partial: ReplyReceiver | undefined;
@@ -286,7 +288,8 @@ export class ShardLink {
     this.close("the connection was lost; the command may have been executed");
   }
 
-  #begin(outbox: Outbox, { isBound, hasExtensions, deniesScripts }: Handshake): void {
+  #begin(outbox: Outbox, { isBound, hasExtensions, checksScripts, deniesScripts }: Handshake): void {
+    this.checksScripts = checksScripts;
     this.isBound = isBound;
     this.hasExtensions = hasExtensions;
     this.#deniesScripts = deniesScripts;

@@ -3,6 +3,7 @@ import type { Address } from "../../client/address.ts";
 import { after } from "../../io/clock.ts";
 import { contained, FaultDomain } from "../../io/fault-domain.ts";
 import type { Log } from "../../io/serving/log.ts";
+import type { Sharding } from "../../resp/sharded-connection.ts";
 import type { PoolSettings, ShardSettings } from "../config/settings.ts";
 import { CLUSTER_SLOTS, type ClusterIdentity, NOT_A_MEMBER } from "./cluster-identity.ts";
 import { type ConnectOptions, connectOptionsOf } from "./connect-options.ts";
@@ -32,6 +33,8 @@ export class ProxyShard implements Destination {
   server: ProxyShard = this;
   /** The ID that the slot map last had for this address. */
   nodeId: string | undefined;
+  /** Identifies the server's process. Undefined until SCAN has needed it (process-check.ts). */
+  runId: string | undefined;
   confirmation: Promise<void> | undefined;
   readonly counts: Counts = {
     connections: 0,
@@ -75,6 +78,13 @@ export class ProxyShard implements Destination {
 
   get connectOptions(): ConnectOptions {
     return connectOptionsOf(this.pool.user, this.pool.password, this.pool.shardTls);
+  }
+
+  get sharding(): Sharding {
+    const { cluster, refusesPartial, shards, spread } = this.pool;
+    if (!refusesPartial || shards.length === 1) return "unchecked";
+    if (cluster.length > 0) return "slot";
+    return spread.hashTag === "{}" ? "tag" : "key";
   }
 
   get connectTimeoutMs(): number {
@@ -199,10 +209,7 @@ export class ProxyShard implements Destination {
   }
 
   logLostFeed(): void {
-    this.log.warn(
-      `Pool ${this.pool.name}: the Pub/Sub connection to shard ${this.name} was lost. ` +
-        "Subscribers miss its messages until the proxy has subscribed again.",
-    );
+    this.log.warn(`Pool ${this.pool.name}: the Pub/Sub connection to shard ${this.name} was lost`);
   }
 
   logHandshakeFailure(reason: string): void {

@@ -40,6 +40,12 @@ export class SlotRouting implements SlotAuthority {
     return this.state.solo;
   }
 
+  get hasAllKeys(): boolean {
+    const { myself, nodes, slots } = this.state;
+    const isOnlyOwner = [...nodes.values()].every((node) => node === myself || node.slotCount === 0);
+    return isOnlyOwner && slots.migrating.size === 0;
+  }
+
   snapshot(): SlotAuthority {
     return new SlotRouting(this.parts, copyRoutingState(this.state), this.serveHere.slice());
   }

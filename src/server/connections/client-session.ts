@@ -12,6 +12,7 @@ import { NEEDS_AUTH, NEEDS_SCRIPT_FLAGS, NEEDS_UNSUBSCRIBED, REDIRECT_GATES } fr
 import type { Logs } from "./logs.ts";
 import type { Transaction } from "./transaction.ts";
 import type { ReplyError } from "../../resp/errors.ts";
+import type { Sharding } from "../../resp/sharded-connection.ts";
 
 type ClientSubscriptions = Readonly<Record<SubscriptionKind, Set<string>>>;
 
@@ -38,6 +39,8 @@ export abstract class ClientSession {
   database = 0;
   /** The pinned database that the connection is bound to (cluster/bound/), or 0. */
   boundDatabase = 0;
+  /** Defined if the client regards this node as one shard of a database (resp/sharded-connection.ts). */
+  sharding: Sharding | undefined;
   /** The reply to every request, once the connection's state has left with its database. */
   movedError: ReplyError | undefined;
   /** By stream: the number of the last Pub/Sub message that a former owner of the database has delivered. */

@@ -20,6 +20,7 @@ import {
   STATE_REPLY_END,
   STATE_SLOT,
   STATE_STRING_MAX,
+  STATE_TAGS_CURSORS,
   STATE_WRITE_KIND,
   WRITE_ADDS,
   WRITE_CHANGES,
@@ -47,6 +48,7 @@ const ARGC = STATE_ARGC >> 2;
 const DB = STATE_DB >> 2;
 const PROTOCOL = STATE_PROTOCOL >> 2;
 const NO_TOUCH = STATE_NO_TOUCH >> 2;
+const TAGS_CURSORS = STATE_TAGS_CURSORS >> 2;
 const STRING_MAX = STATE_STRING_MAX >> 2;
 const EVENT_COUNT = STATE_EVENT_COUNT >> 2;
 const FOUND_LARGE = STATE_FOUND_LARGE >> 2;
@@ -144,6 +146,7 @@ export class CommandRunner {
     u32[DB] = client.database;
     u32[PROTOCOL] = client.replyProtocol;
     u32[NO_TOUCH] = client.isNoTouch ? 1 : 0;
+    u32[TAGS_CURSORS] = client.sharding === undefined ? 0 : 1;
   }
 
   isInEngine(id: number): boolean {

@@ -24,6 +24,8 @@ export type RouteRejection = ReplyError | typeof POSTPONE;
 export interface SlotAuthority {
   /** The node has not joined a cluster. It serves every slot and allows cross-slot requests. */
   readonly isAlone: boolean;
+  /** True if no other shard has keys of database 0. */
+  readonly hasAllKeys: boolean;
   /** By slot: 1 if this node serves every client. */
   readonly serveHere: Uint8Array;
   /** True if ASKING is enough for a single-key request to be served. */

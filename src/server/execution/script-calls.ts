@@ -21,6 +21,7 @@ import { POSTPONE, PRE_RUN_GATES } from "../base/gates.ts";
 import type { CallTimer } from "./call-timer.ts";
 import type { CommandRunner } from "./command-runner.ts";
 import type { RouteRejection, Router } from "./router.ts";
+import { PartialCalls } from "./scripting/partial-calls.ts";
 import { type PermissionParts, permissionsOf, type ScriptPermissions } from "./scripting/permissions.ts";
 import type { Parts } from "./parts.ts";
 import type { User } from "../../acl/users.ts";
@@ -70,6 +71,9 @@ export class ScriptCalls {
   wasCostly = false;
   /** The script has run a write command, successfully or not. */
   hasWritten = false;
+  /** Set if the script must fail with this error, even if it catches the error of its call. */
+  abortError: string | undefined;
+  readonly #partialCalls: PartialCalls;
   #client: ClientConnection | undefined;
   #permissions!: ScriptPermissions;
   /** Memory usage exceeded `maxmemory` when the script began. */
@@ -98,6 +102,7 @@ export class ScriptCalls {
     private readonly runner: CommandRunner,
   ) {
     this.#savedRequest = new SavedRequest(parts.requests);
+    this.#partialCalls = new PartialCalls(parts);
   }
 
   get client(): ClientConnection | undefined {
@@ -117,6 +122,7 @@ export class ScriptCalls {
     this.#lacksMemory = !client.isMaster && this.parts.admission.lacksMemory(client);
     this.#slot = this.parts.keys.pinned.slotOf(client.database) ?? u32[SLOT]!;
     this.hasWritten = false;
+    this.abortError = undefined;
     this.#earlierRouter = undefined;
     this.#wasAsking = client.asking;
     client.scriptTimeUs = undefined;
@@ -222,6 +228,8 @@ export class ScriptCalls {
     if ((flags & flagBit.admin) !== 0 && client.name === READ_ONLY_CLIENT_NAME) return READ_ONLY_TOKEN;
     const denial = client.user.isRestricted ? this.parts.acl.refusal(client, id) : undefined;
     if (denial !== undefined) return denial.message;
+    this.abortError ??= this.#partialCalls.refusal(client, id, this.#slot);
+    if (this.abortError !== undefined) return this.abortError;
     if ((flags & flagBit.blocking) !== 0 && !this.#isCompat8 && this.#hasBlockOption())
       return `ERR ${this.parts.args.latin1(0)} command is not allowed with BLOCK option from scripts`;
     const isChecked = closedGates !== 0 && !client.isMaster && !this.hasWritten;

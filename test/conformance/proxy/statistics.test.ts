@@ -52,13 +52,13 @@ test.skipIf(!hasNutcracker)(
         }),
       );
     // The baseline must include all startup traffic: the preconnected links, the readiness probe of
-    // startNutcracker, which Twemproxy publishes with a delay, and the COMMAND request of slotmesh.
+    // startNutcracker, which Twemproxy publishes with a delay, and the HELLO and COMMAND requests of slotmesh.
     const [first, second] = await eventually(async () => {
       const both = await readBothStats();
       const hasStarted =
         both.every((stats) => sumOf(stats, "server_connections") === shards.length) &&
         sumOf(both[0]!, "client_eof") === 1 &&
-        sumOf(both[1]!, "responses") === 1;
+        sumOf(both[1]!, "responses") === shards.length + 1;
       return hasStarted && both;
     }, "both proxies report their startup traffic");
     expect([...second!.keys()].toSorted()).toEqual([...first!.keys()].toSorted());

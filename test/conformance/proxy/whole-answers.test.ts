@@ -5,6 +5,7 @@ import { ShardLink } from "../../../src/proxy/upstream/link.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
 import { slotOf } from "../../support/load/slots.ts";
+import { freePorts } from "../../support/ports.ts";
 import { type InProcessProxy, serverLines, startInProcessProxy } from "../../support/proxy/proxy.ts";
 import { type Server, startRedis } from "../../support/servers.ts";
 
@@ -19,7 +20,6 @@ beforeAll(async () => {
   proxy = await startInProcessProxy(scope, {
     hash: "md5",
     hash_tag: "{}",
-    refuse_partial: true,
     servers: serverLines(shards),
   });
   client = await proxy.connect();
@@ -103,42 +103,41 @@ describe.each(["independent masters", "a cluster"])("in front of %s", (kind) => 
     },
   );
 
-  test("by default, a script that covers the keyspace runs, and causes one warning", async () => {
-    const lenient = await startInProcessProxy(scope, backend);
-    const own = await lenient.connect();
-    expect(await own.ask("EVAL", "return 1", 0)).toBe(1);
-    expect(lenient.logText()).not.toContain("partial answer");
-    for (let i = 0; i < 2; i++) expect(await own.ask("EVAL", "return redis.call('dbsize')", 0)).toBeNumber();
-    expect(lenient.logText().match(/partial answer.*refuse_partial.*its DBSIZE/g)).toHaveLength(1);
+  test("with refuse_partial: false, a script that covers the keyspace sees one shard", async () => {
+    const own = await (await startInProcessProxy(scope, { ...backend, refuse_partial: false })).connect();
+    expect(await own.ask("EVAL", "return redis.call('dbsize')", 0)).toBeNumber();
   });
+});
 
-  test("with refuse_partial, a script without keys is refused if it covers the keyspace", async () => {
-    const own = await (await startInProcessProxy(scope, { ...backend, refuse_partial: true })).connect();
-    const refusal =
-      /^-ERR a script without keys runs on one shard, so its (KEYS|DBSIZE|SCAN|FLUSHALL|RANDOMKEY) /;
-    for (const call of ["'keys', '*'", '"DBSIZE"', " 'scan', 0", "'flushall'", "'randomkey'"]) {
-      const script = `return redis.call(${call})`;
-      expect(await own.ask("EVALSHA", await own.text("SCRIPT", "LOAD", script), 0)).toMatch(refusal);
-      expect(await own.ask("EVAL", script, 0)).toMatch(refusal);
-      await own.ok("MULTI");
-      expect(await own.ask("EVAL_RO", script, 0)).toMatch(refusal);
-      expect(await own.ask("EXEC")).toStartWith("-EXECABORT");
-    }
-    expect(await own.ask("EVAL", "return redis.call('keys', '{a}*')", 1, "{a}")).toEqual([]);
-    const harmless = `-- redis.call('keys')\nlocal text = "redis.call('keys')" return #redis.call('time')`;
-    expect(await own.ask("EVAL", harmless, 0)).toBe(2);
-  });
+test("in front of Redis, the proxy refuses a script without keys that covers the keyspace", async () => {
+  const own = await (await startInProcessProxy(scope, { servers: serverLines(shards) })).connect();
+  const refusal =
+    /^-ERR a script without keys runs on one shard, so its (KEYS|DBSIZE|SCAN|FLUSHALL|RANDOMKEY) /;
+  for (const call of ["'keys', '*'", '"DBSIZE"', " 'scan', 0", "'flushall'", "'randomkey'"]) {
+    const script = `return redis.call(${call})`;
+    expect(await own.ask("EVAL", script, 0)).toMatch(refusal);
+    expect(await own.ask("EVALSHA", await own.text("SCRIPT", "LOAD", script), 0)).toMatch(refusal);
+    await own.ok("MULTI");
+    expect(await own.ask("EVAL_RO", script, 0)).toMatch(refusal);
+    expect(await own.ask("EXEC")).toStartWith("-EXECABORT");
+  }
+  expect(await own.ask("EVAL", "return redis.call('keys', '{a}*')", 1, "{a}")).toEqual([]);
+  const harmless = `-- redis.call('keys')\nlocal text = "redis.call('keys')" return #redis.call('time')`;
+  expect(await own.ask("EVAL", harmless, 0)).toBe(2);
+});
+
+test("such a script gets the error of an unreachable shard", async () => {
+  const servers = (await freePorts(2)).map((port) => `127.0.0.1:${port}:1`);
+  const own = await (await startInProcessProxy(scope, { servers })).connect();
+  expect(await own.ask("EVAL", "return redis.call('dbsize')", 0)).toStartWith("-ERR shard ");
 });
 
 test("a script without keys runs unchecked on a single shard", async () => {
-  const single = await startInProcessProxy(scope, {
-    refuse_partial: true,
-    servers: serverLines(shards.slice(0, 1)),
-  });
+  const single = await startInProcessProxy(scope, { servers: serverLines(shards.slice(0, 1)) });
   expect(await (await single.connect()).ask("EVAL", "return redis.call('dbsize')", 0)).toBeNumber();
 });
 
-test("with refuse_partial, SORT is refused if a pattern may name a key on another shard", async () => {
+test("SORT is refused if a pattern may name a key on another shard", async () => {
   const refusal = /^-CROSSSLOT the key of SORT and the keys of its patterns belong to different shards/;
   await client.must("RPUSH", "{s}list", ...KEYS);
   await client.ok("MSET", ...KEYS.flatMap((key, i) => [key, -i, `{s}${key}`, -i]));

@@ -10,7 +10,7 @@ const scope = fileScope();
 
 test("a redirected BLPOP cannot time out", async () => {
   const target = startScriptedServer(scope, (chunk) =>
-    /CLUSTER|HELLO/.test(chunk) ? "-ERR ask the seed\r\n" : "",
+    "-ERR ask the seed\r\n".repeat(chunk.split(/CLUSTER|HELLO/).length - 1),
   );
   const seed = startScriptedServer(scope, (chunk): string =>
     [...chunk.matchAll(/\*\d+\r\n\$\d+\r\n(\w+)/g)]

@@ -31,7 +31,7 @@ test.each([
   ["COMMAND", (port: number) => `servers: [127.0.0.1:${port}:1]`],
   ["SLOTS", (port: number) => `cluster: [127.0.0.1:${port}]`],
 ])("a stopped pool does not retry %s", async (command, lines) => {
-  const shard = startScriptedServer(scope, (chunk) => (chunk.includes("HELLO") ? "*0\r\n" : ""));
+  const shard = startScriptedServer(scope, (chunk) => "*0\r\n".repeat(chunk.split("HELLO").length - 1));
   const pool = await createPool(lines(shard.port));
   if (command === "COMMAND") await pool.start();
   await eventually(() => shard.received.includes(command));

@@ -184,6 +184,7 @@ export class NodeScripting implements Scripting, ScriptHost {
   checkProgress(canSuspend: boolean): Verdict {
     if (this.isRunning) this.calls.excludeScriptTime();
     if (this.#isOverWriteLimit) return OVER_WRITE_LIMIT; // the script has caught the error of a call
+    if (this.isRunning && this.calls.abortError !== undefined) return { error: this.calls.abortError };
     return this.parts.longScripts.checkProgress(canSuspend);
   }
 
@@ -227,13 +228,21 @@ export class NodeScripting implements Scripting, ScriptHost {
     this.#endSlice(stop);
     if (stop === SUSPENDED) return this.#suspend(client, engine, code.name);
     client.scriptKeys = undefined;
-    const failure = stop ?? engine.reply();
+    const failure = stop ?? this.#reply(engine);
     if (failure === undefined) return;
     replies.truncate(client.writtenBytes === writtenBytes ? replyAt : 0);
     const text = formatFailure(code.name, failure);
     if (!failure.isCounted) throw new ReplyError(text);
     reply.error(text);
     this.#countFailure();
+  }
+
+  /** Writes the script's result. After a failure, the caller must discard what was written. */
+  #reply(engine: Engine<never>): ScriptFailure | undefined {
+    const { abortError: text } = this.calls;
+    return (
+      engine.reply() ?? (text === undefined ? undefined : { text, location: undefined, isCounted: true })
+    );
   }
 
   /** Separate from `execute`, where the closure would allocate a scope on every call. */
@@ -284,7 +293,7 @@ export class NodeScripting implements Scripting, ScriptHost {
     if (this.parts.longScripts.wasDemotedAfterWrite) blockedClients.unblockForRoleChange(client);
     else
       blockedClients.unblockWithReply(client, () => {
-        const failure = stop ?? engine.reply();
+        const failure = stop ?? this.#reply(engine);
         if (failure !== undefined) throw new ReplyError(formatFailure(name, failure));
       });
     return true;

@@ -1,0 +1,41 @@
+// Notices that a shard has restarted. Each process has its own hash order, so a SCAN cursor of the former process
+// would skip keys.
+import { nowMs } from "../../io/clock.ts";
+import { byteText } from "../../resp/byte-text.ts";
+import { encodeRequest } from "../../resp/encode.ts";
+import { ReplyError } from "../../resp/errors.ts";
+import { infoFields, numberIn } from "../../resp/info-fields.ts";
+import type { ShardLink } from "./link.ts";
+import { DEFAULT_PROFILE } from "./profile.ts";
+import { errorText, isError, sendRequest } from "./reply-collector.ts";
+import type { ShardSet } from "./shard-set.ts";
+import type { ProxyShard } from "./shard.ts";
+
+const INFO_SERVER = encodeRequest(["INFO", "server"]);
+const DENIED = /^(NOPERM|NOAUTH|ERR unknown command)/;
+const UPTIME_PRECISION_MS = 1000;
+
+/** The `connectionCount` of each link at its last check. */
+const checkedConnections = new WeakMap<ShardLink, number>();
+
+/**
+ * Call after a reply on the link. Updates the shard's `runId`, with one query per connection. The slots of a restarted
+ * cluster node count as moved. Rejects with a ReplyError if the shard is unavailable.
+ */
+export async function checkProcess({ slots }: ShardSet, shard: ProxyShard, link: ShardLink): Promise<void> {
+  const { connectionCount } = link;
+  if (checkedConnections.get(link) === connectionCount) return;
+  const reply = await sendRequest(shard.link(DEFAULT_PROFILE, 0), INFO_SERVER);
+  if (isError(reply) && !DENIED.test(errorText(reply))) throw new ReplyError(errorText(reply));
+  checkedConnections.set(link, connectionCount);
+  const info = infoFields(byteText(reply));
+  const runId = info.get("run_id");
+  if (runId === undefined || runId === shard.runId) return;
+  // Without evidence of a restart, the earlier estimate spares the first iteration its duplicates.
+  const marginMs = shard.runId === undefined ? -UPTIME_PRECISION_MS : UPTIME_PRECISION_MS;
+  const startedAtMs = nowMs() - numberIn(info, "uptime_in_seconds") * 1000 + marginMs;
+  shard.runId = runId;
+  slots?.movedAtMs.forEach((movedAtMs, slot) => {
+    if (slots.masterOf(slot) === shard) slots.movedAtMs[slot] = Math.max(movedAtMs, startedAtMs);
+  });
+}

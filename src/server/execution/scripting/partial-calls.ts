@@ -1,0 +1,73 @@
+// Refuses the commands of a script that would see this node's keys, although its client expects those of all shards.
+// This applies only to the connections that are marked as sharded (resp/sharded-connection.ts).
+import { readOptions } from "../../../commands/generic/scan.ts";
+import { coversKeyspace } from "../../../commands/row.ts";
+import { hasFixedSlot, readPattern } from "../../../commands/sort/pattern.ts";
+import { readSort } from "../../../commands/sort/request.ts";
+import type { Row } from "../../../commands/table.ts";
+import { ReplyError } from "../../../resp/errors.ts";
+import type { ClientConnection } from "../../connections/client.ts";
+import type { Parts } from "../parts.ts";
+import type { Router } from "../router.ts";
+
+interface PartialCallParts extends Parts<"args" | "config" | "keys" | "table"> {
+  readonly router: Router;
+}
+
+const isSort = ({ fullName }: Row): boolean => fullName === "sort" || fullName === "sort_ro";
+
+export class PartialCalls {
+  /** By command id: 1 if the command can use keys that it does not name. */
+  readonly #isSuspect: Uint8Array;
+
+  constructor(private readonly parts: PartialCallParts) {
+    this.#isSuspect = Uint8Array.from(parts.table.rows, (row) =>
+      coversKeyspace(row.command) || row.command.coversCluster === true || isSort(row) ? 1 : 0,
+    );
+  }
+
+  /**
+   * Returns the error for the command in the argv table, or undefined if its answer is whole.
+   * @param scriptSlot the slot of the script's keys
+   */
+  refusal(client: ClientConnection, id: number, scriptSlot: number): string | undefined {
+    const { sharding } = client;
+    if (sharding === undefined || sharding === "unchecked" || this.#isSuspect[id] === 0) return undefined;
+    const { args, config, keys, router, table } = this.parts;
+    const row = table.rows[id]!;
+    if (!config.flag("refuse-partial") || (sharding === "slot" && this.#isWholeInCluster(client, row)))
+      return undefined;
+    const isConfined = (index: number | undefined): boolean => {
+      if (index === undefined || !hasFixedSlot(args.bytes(index))) return false;
+      const slot = keys.slotOf(args.at(index));
+      return sharding === "slot" ? router.serves(0, slot) : sharding === "tag" && slot === scriptSlot;
+    };
+    if (this.#patternsOf(row).every(isConfined)) return undefined;
+    const name = row.fullName.toUpperCase();
+    const remedy = isSort(row) ? "give its patterns the hash tag of its key" : "send it outside the script";
+    const alternative = sharding === "slot" ? "use a pinned database, " : "";
+    return `ERR a script runs on one shard, so its ${name} would miss the others: ${remedy}, ${alternative}or set 'refuse-partial no' on the nodes`;
+  }
+
+  /** In a cluster, SORT and the search commands refuse partial answers themselves. */
+  #isWholeInCluster(client: ClientConnection, { id, command }: Row): boolean {
+    const { router } = this.parts;
+    const isPinned = router.pinnedSlot(id, client) !== undefined;
+    return !coversKeyspace(command) || isPinned || router.authority?.hasAllKeys !== false;
+  }
+
+  /** Returns the argument index of each pattern that selects keys. Undefined stands for all keys. */
+  #patternsOf(row: Row): readonly (number | undefined)[] {
+    const { args, config } = this.parts;
+    try {
+      if (row.fullName === "scan") return [readOptions(args, config.compatVersion).patternAt];
+      if (!isSort(row)) return [row.fullName === "keys" ? 1 : undefined];
+      const indexes: number[] = [];
+      readSort(args, row.command.flags.includes("write"), (_, index) => indexes.push(index));
+      return indexes.filter((index) => typeof readPattern(args, index) === "object");
+    } catch (error) {
+      if (error instanceof ReplyError) return []; // the command replies with the error
+      throw error;
+    }
+  }
+}

@@ -1,0 +1,159 @@
+// Tests that a scan of database 0 misses nothing if another process continues it.
+import { expect } from "bun:test";
+import { slotOf } from "../../../support/load/slots.ts";
+import type { Argument, Plain } from "../../../support/resp.ts";
+import type { Simulation } from "../../io/simulation.ts";
+import { type Connection, PORT } from "../connection.ts";
+import { ProxyServer } from "../proxy.ts";
+import {
+  killAndRestart,
+  migrateSlot,
+  scenario,
+  startStandalone,
+  untilCaughtUp,
+  untilPromoted,
+} from "../steps.ts";
+import { startBoth } from "./support/proxied.ts";
+
+/** The first shard owns the slot of this key and hash tag. */
+const KEY = "b";
+const NAMES = Array.from({ length: 1000 }, (_, i) => `{${KEY}}${i}`);
+const DURABLE = { appendonly: "yes", appendfsync: "always" };
+
+/**
+ * Returns the names that an iteration misses.
+ * @param step sends one request, and gets the number of names found so far
+ */
+async function missedBy(step: (cursor: string, foundCount: number) => Promise<Plain>): Promise<string[]> {
+  const found = new Set<string>();
+  let cursor = "0";
+  do {
+    const [next, elements] = (await step(cursor, found.size)) as [string, string[]];
+    for (const element of elements) found.add(element);
+    cursor = next;
+  } while (cursor !== "0");
+  return NAMES.filter((name) => !found.has(name));
+}
+
+/** Runs `change` once, in the middle of the iteration. It may return another connection for the rest. */
+async function expectWholeScan(
+  client: Connection,
+  requestsOf: (cursor: string) => Argument[][],
+  change: () => Promise<Connection | void>,
+): Promise<void> {
+  let hasChanged = false;
+  const missed = await missedBy(async (cursor, foundCount) => {
+    if (!hasChanged && foundCount > NAMES.length / 3) {
+      hasChanged = true;
+      client = (await change()) ?? client;
+    }
+    const requests = requestsOf(cursor);
+    const reply = (await client.mustAll(requests)).at(-1)!;
+    return requests.length === 1 ? reply : (reply as Plain[])[0]!;
+  });
+  expect({ hasChanged, missed }).toEqual({ hasChanged: true, missed: [] });
+}
+
+const scanning = (cursor: string): Argument[][] => [["SCAN", cursor, "COUNT", 50]];
+
+/** A proxy lists whole slots in the second after its start. */
+async function fill(sim: Simulation, client: Connection): Promise<Connection> {
+  await client.must("MSET", ...NAMES.flatMap((name) => [name, 1]));
+  await sim.sleep(3000);
+  return client;
+}
+
+for (const isOtherProxy of [false, true])
+  scenario(
+    `SCAN continues after a master's restart, through ${isOtherProxy ? "another" : "the same"} proxy`,
+    async (sim) => {
+      const { cluster, proxy, other } = await startBoth(sim, {}, 0, DURABLE);
+      const next = isOtherProxy ? await ProxyServer.start(sim, cluster.servers, {}, 2) : proxy;
+      await expectWholeScan(await fill(sim, await proxy.connect()), scanning, async () => {
+        await sim.sleep(2000);
+        await killAndRestart(sim, other);
+        await cluster.untilHealthy();
+        return next.connect();
+      });
+    },
+  );
+
+scenario("SCAN continues after the proxy's restart", async (sim) => {
+  const { cluster, proxy } = await startBoth(sim);
+  await expectWholeScan(await fill(sim, await proxy.connect()), scanning, async () => {
+    proxy.stop();
+    return (await ProxyServer.start(sim, cluster.servers)).connect();
+  });
+});
+
+scenario("SCAN continues on an older proxy after one call on a proxy that has just started", async (sim) => {
+  const { cluster, proxy } = await startBoth(sim);
+  const client = await fill(sim, await proxy.connect());
+  let younger: Connection | undefined;
+  const missed = await missedBy(async (cursor, foundCount) => {
+    const isDetour = younger === undefined && foundCount > 0;
+    if (isDetour) younger = await (await ProxyServer.start(sim, cluster.servers, {}, 2)).connect();
+    return (isDetour ? younger! : client).must(...scanning(cursor)[0]!);
+  });
+  expect(missed).toEqual([]);
+});
+
+for (const restarted of ["shards", "proxy"])
+  scenario(`SCAN on independent shards continues after a restart of the ${restarted}`, async (sim) => {
+    const shards = [await startStandalone(sim, 1, DURABLE), await startStandalone(sim, 2, DURABLE)];
+    const options = {
+      cluster: undefined,
+      hash_tag: "{}",
+      servers: shards.map(({ host }) => `${host}:${PORT}:1`),
+    };
+    const proxy = await ProxyServer.start(sim, [], options);
+    await expectWholeScan(await fill(sim, await proxy.connect()), scanning, async () => {
+      if (restarted === "proxy") proxy.stop();
+      else for (const shard of shards) await killAndRestart(sim, shard);
+      await sim.sleep(1000);
+      return (restarted === "proxy" ? await ProxyServer.start(sim, [], options) : proxy).connect();
+    });
+  });
+
+const MEMBER_SCANS: Record<string, readonly [write: Argument[], scan: (cursor: string) => Argument[][]]> = {
+  HSCAN: [["HSET", KEY, ...NAMES.flatMap((name) => [name, name])], (cursor) => [["HSCAN", KEY, cursor]]],
+  "SSCAN in MULTI": [["SADD", KEY, ...NAMES], (cursor) => [["MULTI"], ["SSCAN", KEY, cursor], ["EXEC"]]],
+  "ZSCAN in a script": [
+    ["ZADD", KEY, ...NAMES.flatMap((name) => [1, name])],
+    (cursor) => [["EVAL", "return redis.call('ZSCAN', KEYS[1], ARGV[1])", 1, KEY, cursor]],
+  ],
+};
+
+for (const [name, [write, scan]] of Object.entries(MEMBER_SCANS))
+  for (const change of ["move", "failover"])
+    scenario(`${name} continues after a ${change} of its slot`, async (sim) => {
+      const { cluster, proxy, other, owner } = await startBoth(sim, {}, 1);
+      const client = await proxy.connect();
+      await client.must(...write);
+      await expectWholeScan(client, scan, async () => {
+        if (change === "move") return migrateSlot(sim, other, owner, slotOf(KEY));
+        const replica = cluster.shardOf(other).find(({ isMaster }) => !isMaster)!;
+        await replica.must("CLUSTER", "FAILOVER");
+        await untilPromoted(sim, replica);
+        await cluster.untilHealthy();
+      });
+    });
+
+scenario(
+  "with read_from: any, a scan of members ends although each call has another connection",
+  async (sim) => {
+    const { cluster, proxy, other } = await startBoth(sim, { read_from: "any" }, 1);
+    await other.must("SADD", KEY, ...NAMES);
+    await untilCaughtUp(
+      sim,
+      cluster.shardOf(other).find(({ isMaster }) => !isMaster)!,
+      other,
+    );
+    let callCount = 0;
+    const missed = await missedBy(async (cursor) => {
+      expect(++callCount).toBeLessThan(50);
+      return (await proxy.connect()).must("SSCAN", KEY, cursor, "COUNT", 100);
+    });
+    expect(missed).toEqual([]);
+  },
+);
