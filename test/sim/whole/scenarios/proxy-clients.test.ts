@@ -74,10 +74,10 @@ scenario("CLIENT KILL and CLIENT UNBLOCK reach exactly the named client", async 
 scenario("the list stays whole through a move and a failover", async (sim) => {
   const { caller, cluster, named, other, owner, second } = await startTwo(sim, 1);
   await named(second, "idle");
-  let isDone = false;
+  const polling = { isDone: false };
   const lists = (async () => {
     const seen = new Set();
-    for (; !isDone; await sim.sleep(20)) seen.add(String(await listed(caller)));
+    for (; !polling.isDone; await sim.sleep(20)) seen.add(String(await listed(caller)));
     return [...seen];
   })();
   await sim.sleep(2000);
@@ -87,7 +87,7 @@ scenario("the list stays whole through a move and a failover", async (sim) => {
   other.process!.isPaused = true;
   await untilPromoted(sim, replica);
   await sim.sleep(5000);
-  isDone = true;
+  polling.isDone = true;
   expect(await lists).toEqual(["caller,idle"]);
 });
 
