@@ -19,8 +19,8 @@ const RETRY_MS = 100;
 const PROBE_INTERVAL_MS = 2000;
 const UNSUPPORTED = /^(ERR|NOPERM|NOAUTH) /;
 /** How releases up to 0.4.0 reject a user with rules for databases. Their tracking and search would ignore the rules. */
-const LACKS_DATABASE_RULES = /^ERR slotmesh cannot restrict a user to some databases/;
-const OWNER_TOO_OLD = new ReplyError(
+export const LACKS_DATABASE_RULES = /^ERR slotmesh cannot restrict a user to some databases/;
+export const OWNER_TOO_OLD = new ReplyError(
   "NOPERM the database's owner cannot enforce this user's rules for databases: upgrade the nodes to a release after 0.4.0",
 );
 

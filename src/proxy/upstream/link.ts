@@ -15,7 +15,7 @@ import { Handshake } from "./handshake.ts";
 import type { Outbox } from "./outbox.ts";
 import type { ConnectionProfile } from "./profile.ts";
 import { deliverReply, ignoreReply, ReplyCollector, type ReplyReceiver } from "./reply-collector.ts";
-import { denialFor, INVALID_CALL, isScript } from "./script-guard.ts";
+import { denialFor, denialOf, INVALID_CALL } from "./script-guard.ts";
 import { StreamedRequest, StreamingOutbox } from "./streamed-request.ts";
 
 export { UnreachableError };
@@ -108,8 +108,9 @@ export class ShardLink {
   /** Sends the request in [from, to). The caller may reuse the bytes. */
   send(receiver: ReplyReceiver, bytes: Uint8Array, from = 0, to = bytes.length): void {
     if (this.#outbox !== undefined) {
-      if (this.#deniesScripts && isScript(bytes, from, to))
-        return this.#write(this.#outbox, INVALID_CALL, 0, INVALID_CALL.length, denialFor(receiver));
+      const denial = this.#deniesScripts ? denialOf(this.profile, bytes, from, to) : undefined;
+      if (denial !== undefined)
+        return this.#write(this.#outbox, INVALID_CALL, 0, INVALID_CALL.length, denialFor(receiver, denial));
       return this.#write(this.#outbox, bytes, from, to, receiver);
     }
     const failure = this.#queued === undefined ? this.#connect() : undefined;

@@ -1,8 +1,9 @@
-// Keeps a restricted user's scripts from a shard that would run them with the permissions of the proxy's own user.
+// Keeps a restricted user's scripts and searches from a shard that would run them with the permissions of the proxy's own user.
 import { byteText } from "../../resp/byte-text.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import { decodeRequest } from "../routing/request-table.ts";
+import type { ConnectionProfile } from "./profile.ts";
 import { deliverReply, errorBytes, type ReplyReceiver } from "./reply-collector.ts";
 
 const SCRIPT_COMMAND = /^(eval|evalsha|fcall)(_ro)?$/i;
@@ -13,19 +14,44 @@ const SCRIPT_DENIED = errorBytes(
     "NOPERM the proxy cannot enforce this user's permissions inside a script or function: this requires a user with '~* &* +@all'",
   ),
 );
+const SEARCH_DENIED = errorBytes(
+  new ReplyError(
+    "NOPERM this shard cannot keep a search within this user's databases: its indexes belong to database 0",
+  ),
+);
 
 /** Replaces a denied call. The shard's arity error keeps the order of the replies, and aborts a transaction. */
 export const INVALID_CALL = encodeRequest(["EVAL"]);
 
-/** Uses the request decoder when in doubt, because a client's request need not be well-formed RESP. */
-export function isScript(bytes: Uint8Array, from = 0, to = bytes.length): boolean {
+/**
+ * Returns the name of a request that may be a script or a search, and otherwise "". Uses the request decoder when in
+ * doubt, because a client's request need not be well-formed RESP.
+ */
+function guardedNameOf(bytes: Uint8Array, from: number, to: number): string {
   const prefix = WELL_FORMED_NAME.exec(byteText(bytes, from, Math.min(to, from + HEADER_BYTES)))?.[1];
-  if (prefix !== undefined && !/ev|fc/i.test(prefix)) return false;
-  return SCRIPT_COMMAND.test(decodeRequest(bytes.slice(from, to)).latin1(0));
+  if (prefix !== undefined && !/ev|fc|ft/i.test(prefix)) return "";
+  return decodeRequest(bytes.slice(from, to)).latin1(0);
+}
+
+export const isScript = (bytes: Uint8Array): boolean =>
+  SCRIPT_COMMAND.test(guardedNameOf(bytes, 0, bytes.length));
+
+/** Returns the error reply for a request that a shard must not run without the profile's script user. */
+export function denialOf(
+  { database, scriptUser = "" }: ConnectionProfile,
+  bytes: Uint8Array,
+  from: number,
+  to: number,
+): Uint8Array | undefined {
+  const name = guardedNameOf(bytes, from, to);
+  if (SCRIPT_COMMAND.test(name)) return SCRIPT_DENIED;
+  return database !== 0 && /^ft\./i.test(name) && / (db=|resetdbs )/.test(scriptUser)
+    ? SEARCH_DENIED
+    : undefined;
 }
 
 /** Returns the receiver for the reply to `INVALID_CALL`. */
-export const denialFor = (receiver: ReplyReceiver): ReplyReceiver => ({
-  take: (_bytes, _from, _to, isLast) => void (isLast && deliverReply(receiver, SCRIPT_DENIED)),
+export const denialFor = (receiver: ReplyReceiver, denial: Uint8Array): ReplyReceiver => ({
+  take: (_bytes, _from, _to, isLast) => void (isLast && deliverReply(receiver, denial)),
   fail: (error, isUnsent) => receiver.fail(error, isUnsent),
 });

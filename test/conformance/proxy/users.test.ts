@@ -95,6 +95,17 @@ test("on Redis shards, only an unrestricted user can run scripts and learned com
   expect(await app.ask("SELECT", 1)).toMatch(/^-NOPERM .* 'select'/);
 });
 
+test("the proxy enforces rules for databases on a Redis shard, which lacks them", async () => {
+  const settings = { servers: serverLines([shards[0]!]), redis_db: 1, users: { shop: `${ALL} db=1` } };
+  const shop = await logIn("shop", await startInProcessProxy(scope, { ...backend, ...settings }));
+  await shop.ok("SET", "confined", 1);
+  for (const line of ["SELECT 0", "MOVE confined 0", "COPY confined b DB 0", "FLUSHALL"])
+    expect(await shop.ask(...line.split(" "))).toBe("-NOPERM No permissions to access database");
+  expect(await shop.ask("COPY", "confined", "b", "DB\0x", 0)).toMatch(/^-NOPERM/);
+  expect(await shop.ask("FT.SEARCH", "index", "*")).toMatch(/^-NOPERM .* cannot keep a search/);
+  expect(await shop.ask("DEL", "confined")).toBe(1);
+});
+
 test("a module's command has the arity that the shard reports, and its keys are still checked", async () => {
   const app = await logIn("app");
   const reply = "*2 *6 +JSON.TOGGLE :-2 *0 :1 :1 :1 *6 +json.mget :-1 *0 :1 :1 :1 ";
