@@ -41,7 +41,8 @@ beforeAll(async () => {
     ...[0, 1].map(() => startRedis(scope, {}, { password: "root", config })),
   ]);
   backend = { servers: serverLines(shards), redis_user: "proxy", redis_auth: "shard-secret" };
-  pool = await startInProcessProxy(scope, { ...backend, users: USERS });
+  // The patterns of SORT must reach a shard, so that only the permissions decide.
+  pool = await startInProcessProxy(scope, { ...backend, users: USERS, refuse_partial: false });
 });
 
 async function logIn(user: string, to: Pick<InProcessProxy, "connect"> = pool): Promise<Client> {
