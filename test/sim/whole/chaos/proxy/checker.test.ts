@@ -114,11 +114,39 @@ test("a subscriber gets each message once and in order until it is closed, also 
   expect(check(receiving([1], { isUnsubscribed: true }))).toEqual(["message lost at UNSUBSCRIBE"]);
 });
 
-test("a subscriber of database 0 may miss messages, but not stay on a silent feed", () => {
+test("a subscriber of database 0 may miss messages on the bus, but not stay on a silent feed", () => {
   const messages = Array.from({ length: 20 }, () => PUBLISH);
   const check = (ids: number[], toMs: number) =>
     violations(messages, { ...receiving(ids, { toMs }), isPinned: false });
   expect(check([1], 21_000)).toEqual(["silent feed"]);
   expect(check([1], 5000)).toEqual([]);
   expect(check([1, 6, 11, 16], 21_000)).toEqual([]);
+});
+
+test("a subscriber of database 0 is closed if it misses a message that every node has delivered", () => {
+  const check = (ids: number[], toMs: number, second = {}) =>
+    violations(
+      [
+        { ...PUBLISH, round: 0 },
+        { ...PUBLISH, round: 0, ...second },
+      ],
+      { ...receiving(ids, { toMs }), isPinned: false },
+    );
+  expect(check([], 9000)).toEqual(["message gap"]);
+  expect(check([2], 9000)).toEqual([]);
+  expect(check([], 7000)).toEqual([]);
+  expect(check([], 9000, { outcome: "unknown" })).toEqual([]);
+});
+
+test("only an earlier asynchronous takeover excuses a partial answer", () => {
+  const check = (missingCount: number, atMs: number, isDurable: boolean) =>
+    violations([], {
+      surveys: [{ name: "SCAN", missingCount, fromMs: 1000, toMs: 2000 }],
+      takeovers: around(atMs),
+      isDurable,
+    });
+  expect(check(0, 1500, true)).toEqual([]);
+  expect(check(1, 1500, true)).toEqual(["partial answer"]);
+  expect(check(1, 1500, false)).toEqual([]);
+  expect(check(1, 2500, false)).toEqual(["partial answer"]);
 });

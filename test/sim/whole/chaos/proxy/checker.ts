@@ -29,7 +29,7 @@ const REDIRECT = /\b(MOVED|ASK|TRYAGAIN)\b/;
 /** Returns the first violation of each rule. */
 export function checkProxy(history: ProxyHistory, result: ProxyResult): string[] {
   const rules: Rule[] = [forgottenScripts, wrongExecutions];
-  if (!result.wasInterrupted) rules.push(leakedErrors, lostWrites);
+  if (!result.wasInterrupted) rules.push(leakedErrors, lostWrites, partialAnswers);
   if (history.isPinned)
     rules.push(reorderedWrites, missedConflicts, wrongPops, droppedRequests, needlessCloses, lateReplies);
   rules.push(...(history.isPinned ? PINNED_MESSAGE_RULES : SHARDED_MESSAGE_RULES));
@@ -100,6 +100,12 @@ function* lostWrites(history: ProxyHistory, result: ProxyResult): Generator<stri
     else if (!mayRollBack(history, result, fromMs, Math.max(write.toMs, latestRunMs(other))))
       yield `lost write: ${labelOf(write)} was acknowledged at position ${write.result}`;
   }
+}
+
+function* partialAnswers(history: ProxyHistory, result: ProxyResult): Generator<string> {
+  for (const { name, missingCount, fromMs, toMs } of history.surveys)
+    if (missingCount > 0 && !mayRollBack(history, result, 0, toMs))
+      yield `partial answer: ${name} from ${fromMs.toFixed(1)} to ${toMs.toFixed(1)} missed ${missingCount} elements`;
 }
 
 function* missedConflicts({ operations }: ProxyHistory): Generator<string> {

@@ -4,12 +4,14 @@ import type { Argument } from "../../../../support/resp.ts";
 import type { Simulation } from "../../../io/simulation.ts";
 import type { Cluster } from "../../cluster.ts";
 import type { ProxyServer } from "../../proxy.ts";
+import type { Server } from "../../server.ts";
 import { numbersOf } from "../final-state.ts";
 import type { TagHistory } from "../history.ts";
 import type { Pace } from "../pace.ts";
 import { checkProxy } from "./checker.ts";
 import { POP_TIMEOUT_MS, ProxyHistory } from "./history.ts";
 import { type Plan, plainRequest, Session } from "./session.ts";
+import { Surveyor } from "./surveyor.ts";
 
 const SCRIPT = `
 redis.call('RPUSH', KEYS[1], ARGV[1])
@@ -29,6 +31,8 @@ function transactionOf(...plans: readonly Plan[]): Plan {
 
 export class ProxyClients {
   readonly history: ProxyHistory;
+  /** Undefined on a pinned database. */
+  readonly surveyor: Surveyor | undefined;
   readonly #sim: Simulation;
   readonly #random: Random;
   readonly #journal: string;
@@ -52,6 +56,7 @@ export class ProxyClients {
     this.#sim = cluster.sim;
     this.#random = cluster.sim.random;
     this.history = new ProxyHistory(place.isPinned);
+    this.surveyor = place.isPinned ? undefined : new Surveyor(cluster, proxies, place, this.history);
     this.#journal = place.key("journal");
     this.#queue = `${place.tag}:tasks`;
     this.#channel = `channel${place.database}`;
@@ -69,12 +74,13 @@ export class ProxyClients {
         this.#repeat(last, (session) => this.#write(session)),
         this.#repeat(first, (session) => this.#visit(session)),
       );
-    else clients.push(this.#publishOnNodes());
+    else clients.push(this.#publishOnNodes(), this.surveyor!.run());
     await Promise.all(clients);
   }
 
   stop(): void {
     this.#isStopped = true;
+    this.surveyor?.stop();
   }
 
   /** Makes the writers skip their pauses for a moment, so that requests meet the few milliseconds of a move. */
@@ -180,11 +186,15 @@ export class ProxyClients {
   /** A publisher that uses the proxy could stall together with the feed, which would hide the silence. */
   async #publishOnNodes(): Promise<void> {
     const sessions = new Map<string, Session>();
-    while (!this.#isStopped) {
-      const { host, isRunning } = this.#random.pick(this.cluster.servers);
+    const publish = ({ host, isRunning }: Server, plan: Plan): void => {
       if (isRunning && !sessions.get(host)?.isOpen)
         sessions.set(host, new Session(this.#sim, this.history, this.nextId, host));
-      void sessions.get(host)?.send(this.#publish);
+      if (isRunning) void sessions.get(host)!.send(plan);
+    };
+    for (let round = 0; !this.#isStopped; round++) {
+      const { servers } = this.cluster;
+      publish(this.#random.pick(servers), this.#publish);
+      if (round % 2 === 0) for (const server of servers) publish(server, { ...this.#publish, round });
       await this.#sim.sleep(DIRECT_PUBLISH_INTERVAL_MS);
     }
     for (const session of sessions.values()) session.close();

@@ -24,6 +24,8 @@ export interface Operation extends Interval {
   /** How many times the operation appends its ID to the journal, which is a list. */
   readonly appends?: number;
   readonly publishes?: boolean;
+  /** Messages with the same round are published on all nodes at once, so they do not depend on the cluster bus. */
+  readonly round?: number;
   readonly queue?: "push" | "pop";
   /** The length of the journal that the client read after WATCH. */
   readonly watchedLength?: number;
@@ -44,7 +46,14 @@ export interface Subscription extends Interval {
   isUnsubscribed: boolean;
 }
 
+/** A finished listing of keys or members that were written before the faults. */
+export interface Survey extends Interval {
+  readonly name: string;
+  readonly missingCount: number;
+}
+
 export class ProxyHistory {
+  readonly surveys: Survey[] = [];
   readonly operations: Operation[] = [];
   readonly subscriptions: Subscription[] = [];
   /** The connections that the proxy closed. */

@@ -37,6 +37,7 @@ export class ProxyLoad {
     for (const place of [...pinned, sim.random.pick(histories.slice(1, 3))]) {
       sim.note(`* the proxy's clients use slot ${place.slot} in database ${place.database}`);
       const clients = new ProxyClients(cluster, this.#proxies, place, () => ++this.#lastId, this.pace);
+      await clients.surveyor?.fill();
       const monitor = new OwnerMonitor(cluster, place, clients.history, (server) => faults.affects(server));
       this.#clients.push(clients);
       this.#monitors.push(monitor);

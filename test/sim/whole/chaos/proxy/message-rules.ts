@@ -20,7 +20,7 @@ export const PINNED_MESSAGE_RULES = [
   overtakenMessages,
   stalls,
 ];
-export const SHARDED_MESSAGE_RULES = [inventedMessages, silentFeeds];
+export const SHARDED_MESSAGE_RULES = [inventedMessages, missedRounds, silentFeeds];
 
 /** Returns true if a single server must have run `a` before `b`. */
 const precedes = (a: Operation, b: Operation): boolean =>
@@ -96,9 +96,26 @@ function* stalls(history: ProxyHistory): Generator<string> {
     }
 }
 
-function* silentFeeds(history: ProxyHistory): Generator<string> {
+/** Whichever node supplies a subscription, it has delivered a message of a round that all nodes have acknowledged. */
+function* missedRounds({ operations, subscriptions }: ProxyHistory): Generator<string> {
+  const inRounds = operations.filter(({ round }) => round !== undefined);
+  for (const round of Map.groupBy(inRounds, (message) => message.round).values()) {
+    if (round.some(({ outcome }) => outcome !== "acknowledged")) continue;
+    const closeByMs = Math.max(...round.map(({ toMs }) => toMs)) + MAX_SILENT_FEED_MS + MAX_DELAY_MS;
+    for (const { connection, messages, fromMs, toMs } of subscriptions) {
+      const hasArrived = messages.some((message) => round.some(({ id }) => id === message.id));
+      if (!hasArrived && fromMs < round[0]!.fromMs && toMs > closeByMs)
+        yield `message gap: c${connection} stayed open and missed the round of ${labelOf(round[0]!)}`;
+    }
+  }
+}
+
+/** Ignores the rounds, which also arrive from a node that is cut off from the bus. */
+function* silentFeeds(all: ProxyHistory): Generator<string> {
+  const history = { ...all, operations: all.operations.filter(({ round }) => round === undefined) };
+  const ids = new Set(history.operations.map(({ id }) => id));
   for (const { connection, messages, fromMs, toMs } of history.subscriptions) {
-    const times = [fromMs, ...messages.map(({ atMs }) => atMs)];
+    const times = [fromMs, ...messages.filter(({ id }) => ids.has(id)).map(({ atMs }) => atMs)];
     for (const [index, sinceMs] of times.entries()) {
       const missed = publishedIn(history, sinceMs, (times[index + 1] ?? toMs) - MAX_DELAY_MS);
       if (

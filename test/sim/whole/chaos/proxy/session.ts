@@ -10,7 +10,7 @@ const CLIENT_TIMEOUT_MS = 3000;
 const CLOSE_POLL_INTERVAL_MS = 25;
 
 /** An operation to send. The last number in its last reply becomes the result. */
-export interface Plan extends Pick<Operation, "appends" | "publishes" | "queue" | "watchedLength"> {
+export interface Plan extends Pick<Operation, "appends" | "publishes" | "round" | "queue" | "watchedLength"> {
   readonly requestsOf: (id: number) => Argument[][];
 }
 
