@@ -394,8 +394,8 @@ export interface EmbeddedDeployment extends TlsAccess, AssumedPresent<CommandsIn
   /**
    * Runs one request on the master that owns its keys, and resolves with its reply:
    * `await cluster.command("SET", "key", "value")`. Commands such as `MGET`, `DBSIZE`, `SCAN` and `CONFIG SET`
-   * cover the whole cluster; other commands without keys run on one master. A Sentinel set uses the current
-   * master of `mymaster`.
+   * cover the whole cluster; other commands without keys run on one master. A script fails if it calls `KEYS` or
+   * the like on one of several shards. A Sentinel set uses the current master of `mymaster`.
    *
    * The request has all permissions and uses database 0. `failOn`, `slowOn` and `CLIENT PAUSE` apply to it. Calls
    * run in order, and before a later `reset`, `snapshot` or `restore`. A blocked or paused request does not delay

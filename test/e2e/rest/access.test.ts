@@ -169,7 +169,10 @@ test("a token works only while the server accepts its login", async () => {
       await Promise.all([user.must("PING"), stream.until("subscribe,c,1")]);
       await rest.must("ACL", ...change);
       await eventually(async () => (await user.post("/", ["PING"])).status === 401);
-      await stream.until("event: error\ndata: WRONGPASS");
+      // The server closes a deleted user's subscription before the API checks the login again.
+      await stream.until(
+        `event: error\ndata: ${change[0] === "DELUSER" ? "ERR the stream has ended" : "WRONGPASS"}`,
+      );
       await addUser(`u${i}`, "+@all");
       await eventually(async () => (await user.post("/", ["PING"])).status === 200);
     }),
