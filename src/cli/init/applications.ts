@@ -9,7 +9,7 @@ import { listOf } from "./plan.ts";
 import { APP_RULES, keepPassword, readSharedConfig, userLine } from "./secrets.ts";
 
 /** The `@dangerous` commands that reach only the selected database. */
-const OWN_DATABASE_RULES = "+flushdb +keys +sort +sort_ro +@search";
+const OWN_DATABASE_RULES = "+flushdb +keys +sort +sort_ro";
 
 /** The database of each application, by the name of its user. */
 export type Applications = ReadonlyMap<string, number>;

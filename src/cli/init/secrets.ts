@@ -16,8 +16,8 @@ import type { InitDirectory } from "./directory.ts";
 
 const SECRET_BYTES = 32;
 const ALL_RULES = "~* &* +@all";
-/** RQ's workers need CLIENT LIST to start. */
-export const APP_RULES = `${ALL_RULES} -@dangerous -function -script +script|load +script|exists +info +client|list`;
+/** RQ's workers need CLIENT LIST to start, and redis-om sends FT.DROPINDEX before it creates an index. */
+export const APP_RULES = `${ALL_RULES} -@dangerous -function -script +script|load +script|exists +info +client|list +@search`;
 
 export const REDIRECT_TO_NAMES = "cluster-preferred-endpoint-type hostname";
 

@@ -1,6 +1,7 @@
 // Two users from `slotmesh init --app` share a cluster. With three masters, databases 1 and 4 are on the same one.
 import { beforeAll, describe, expect, test } from "bun:test";
 import { join } from "node:path";
+import { Repository, Schema } from "redis-om";
 import { userLinesOf } from "../../../src/acl/acl-file.ts";
 import type { EmbeddedCluster } from "../../../src/embed/api.ts";
 import { startCluster } from "../../../src/embed/index.ts";
@@ -13,11 +14,12 @@ import { filesIn, mustInit } from "../../support/deploy/init.ts";
 import { eventually } from "../../support/eventually.ts";
 import { JobQueue } from "../../support/job-queues/job-queue.ts";
 import { JOB_LIBRARIES } from "../../support/job-queues/libraries.ts";
+import { createClient } from "../../support/redis-om.ts";
 import { encodeRequest } from "../../support/resp.ts";
 import { loopback, startRest } from "../../support/rest-client.ts";
 import { tempDir } from "../../support/temp.ts";
 
-const DATABASES = { shop: 1, blog: 4, wiki: 2, admin: 0 };
+const DATABASES = { shop: 1, blog: 4, wiki: 2, app: 3, admin: 0 };
 type UserName = keyof typeof DATABASES;
 const DENIED = "NOPERM No permissions to access database";
 
@@ -168,6 +170,21 @@ for (const library of JOB_LIBRARIES)
     await queue.untilCompleted();
     expect(new Set(queue.runs).size).toBe(3);
   });
+
+test.each([
+  ["app", 0],
+  ["app", 3],
+  ["wiki", 2],
+] as const)("redis-om runs as %s on database %d", async (user, database) => {
+  const url = `redis://${user}:${passwordOf(user)}@127.0.0.1:${ports.proxy}/${database}`;
+  const client = createClient({ url, socket: { connectTimeout: 600_000 } });
+  await client.connect();
+  scope.defer(() => client.disconnect());
+  const notes = new Repository(new Schema("note", { text: { type: "text" } }), client);
+  await notes.createIndex();
+  await notes.save(String(database), { text: "hello" });
+  expect(await notes.search().where("text").matches("hello").allIds()).toEqual([String(database)]);
+});
 
 test("a token of the HTTP API has its user's databases", async () => {
   const backend = { ...loopback(ports.node), username: "shop", password: passwordOf("shop") };
