@@ -25,6 +25,8 @@ export class PinnedDatabases {
   areLocal = (): boolean => false;
   /** Upward link. */
   indexes: DatabaseIndexes | undefined;
+  /** Upward link. Returns true while the documents of a dropped search index are being deleted in steps. */
+  isDeletingDocuments = (_database: number): boolean => false;
 
   constructor(
     private readonly slots: Slots,

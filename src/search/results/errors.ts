@@ -9,6 +9,11 @@ const quoted = (name: string): string => name.slice(0, QUOTED_NAME_BYTES);
 export const noSuchIndex = (name: string): ReplyError =>
   new ReplyError(`${quoted(name)}: no such index (Unknown index name)`);
 
+export const indexOfDatabaseZero = (name: string): ReplyError =>
+  new ReplyError(
+    `${noSuchIndex(name).message} in this database. SELECT 0 to inspect the index of database 0`,
+  );
+
 /** For FT.DROPINDEX: redis-om compares the whole text. */
 export const UNKNOWN_INDEX = new ReplyError("Unknown Index name");
 

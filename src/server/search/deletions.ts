@@ -9,7 +9,6 @@ import { OUT_OF_MEMORY, ReplyError } from "../../resp/errors.ts";
 import type { IndexDefinition } from "../../search/definition/model.ts";
 import { DocumentReader } from "../../search/documents/reader.ts";
 import type { Cron } from "../base/cron.ts";
-import type { Router } from "../execution/router.ts";
 import type { Snapshots } from "../persistence/snapshots.ts";
 import type { Changes } from "../writes/changes.ts";
 import type { ExecutionFrame } from "../writes/frame.ts";
@@ -30,7 +29,6 @@ interface DeletionsParts extends Keyspace {
   readonly frame: ExecutionFrame;
   readonly keysInFlight: { readonly isEmpty: boolean };
   readonly pauses: Pauses;
-  readonly router: Pick<Router, "serves">;
   readonly scripting: { readonly busy: ReplyError | undefined };
   readonly snapshots: Snapshots;
 }
@@ -104,6 +102,7 @@ export class DocumentDeletions implements KeyListener {
 
   constructor(private readonly parts: DeletionsParts) {
     parts.feed.add(this);
+    parts.keys.pinned.isDeletingDocuments = (database) => this.#jobsIn(database).length > 0;
   }
 
   get isActive(): boolean {
@@ -176,7 +175,7 @@ export class DocumentDeletions implements KeyListener {
   /** The background task. Returns true if work remains. */
   step(): boolean {
     const { feed, frame, keysInFlight, pauses, scripting } = this.parts;
-    const job = [...this.#jobs].find((each) => this.#checkOwnership(each));
+    const [job] = this.#jobs;
     if (job === undefined || scripting.busy !== undefined) return false;
     if (job.error === undefined && !job.scan.isDone) {
       if (!pauses.allowsLocalDeletions || !keysInFlight.isEmpty) return false; // the cron retries
@@ -188,15 +187,6 @@ export class DocumentDeletions implements KeyListener {
     frame.flushLog();
     job.done(job.error);
     return this.isActive;
-  }
-
-  /** Returns false while the job's pinned database is being handed over. Makes the job fail once its keys have left. */
-  #checkOwnership(job: Job): boolean {
-    const { keys, router } = this.parts;
-    const { database, isDone } = job.scan;
-    if (database === 0 || isDone || router.serves(database, 0)) return true;
-    if (keys.databases.size(database) === 0) job.error ??= interrupted("the database has moved");
-    return job.error !== undefined;
   }
 
   #continue(job: Job): void {

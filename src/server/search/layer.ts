@@ -72,7 +72,6 @@ export function createSearch(lower: LowerLayers): SearchLayer {
     keysInFlight,
     memory,
     pauses,
-    router,
     scripting,
     snapshots,
   });

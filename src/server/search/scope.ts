@@ -4,9 +4,10 @@
 // - A query for a name that the selected database lacks reaches the index of database 0.
 // - FT.INFO and FT._LIST show the indexes of database 0 in a database that has none and is not pinned. Applications
 //   use them to decide whether to create an index, and those on a pinned database have neighbours.
-// - FT.CREATE, FT.ALTER and FT.DROPINDEX never leave the selected database.
+// - FT.ALTER reaches the indexes of database 0 from a database that has none.
+// - FT.CREATE and FT.DROPINDEX never leave the selected database. Libraries drop a name before they first create it.
 // - A user that may not run the command in database 0 sees none of its indexes.
-import { READ } from "../../acl/pattern-set.ts";
+import { READ, READ_WRITE } from "../../acl/pattern-set.ts";
 import type { User } from "../../acl/users.ts";
 import type { Client } from "../../commands/context.ts";
 import type { CommandTable } from "../../commands/table.ts";
@@ -24,7 +25,7 @@ export class IndexScope {
   /** Returns the database of the index for a query or a cursor. */
   ofQuery(
     client: Client,
-    command: `ft.${"aggregate" | "cursor" | "hybrid" | "search"}`,
+    command: `ft.${"aggregate" | "cursor" | "hybrid" | "info" | "search"}`,
     name: string,
   ): number {
     const { database } = client;
@@ -36,22 +37,29 @@ export class IndexScope {
 
   /** Returns the database whose indexes the command shows. */
   ofDescription(client: Client, command: "ft._list" | "ft.info"): number {
+    return this.pinned.isOn ? client.database : this.ofDefinition(client, command);
+  }
+
+  /** Returns database 0 in place of a database without indexes. */
+  ofDefinition(client: Client, command: "ft._list" | "ft.alter" | "ft.info"): number {
     const { database } = client;
-    const showsOwn = database === 0 || this.pinned.isOn || this.catalogs.count(database) > 0;
-    return showsOwn || !this.#mayFallBack(client, command) ? database : 0;
+    return database === 0 || this.catalogs.count(database) > 0 || !this.#mayFallBack(client, command)
+      ? database
+      : 0;
   }
 
   /** The rules of a proxy's client count too. They must allow all keys, because only `user` limits the results. */
   #mayFallBack(client: Client, command: string): boolean {
     const { user, scriptUser } = connectionOf(client);
-    const { id } = this.commands.named(command)!;
+    const { id, command: row } = this.commands.named(command)!;
+    const access = row.flags.includes("write") ? READ_WRITE : READ;
     const isAllowed = ({ rules }: User, needsAllKeys: boolean): boolean =>
       !rules.hasDatabaseRules ||
       rules.selectors.some(
         (selector) =>
           selector.allowsDatabase(0) &&
           selector.commands.allowed[id] === 1 &&
-          (!needsAllKeys || (selector.commands.trusts(command) && selector.keys.includes("*", READ))),
+          (!needsAllKeys || (selector.commands.trusts(command) && selector.keys.includes("*", access))),
       );
     return (
       isAllowed(user, false) &&

@@ -24,7 +24,13 @@ import { parseDefinition } from "../../search/definition/parse.ts";
 import { definitionWords } from "../../search/definition/words.ts";
 import { checkPaths } from "../../search/documents/paths.ts";
 import { parseSearch } from "../../search/query/parse.ts";
-import { DATABASE_LEAVING, INDEX_EXISTS, noSuchIndex, UNKNOWN_INDEX } from "../../search/results/errors.ts";
+import {
+  DATABASE_LEAVING,
+  INDEX_EXISTS,
+  indexOfDatabaseZero,
+  noSuchIndex,
+  UNKNOWN_INDEX,
+} from "../../search/results/errors.ts";
 import { writeResults } from "../../search/results/reply.ts";
 import type { Conditions } from "../base/conditions.ts";
 import type { NodeRole } from "../base/role.ts";
@@ -119,7 +125,7 @@ export class NodeSearch implements Search {
 
   create(client: Client, words: readonly string[], reply: Reply): void {
     if (this.#clusterOf(client.database)?.create(connectionOf(client), words) === true) return;
-    const catalog = this.#ownCatalog(client);
+    const catalog = this.#writableCatalog(client);
     const name = words[0]!;
     if (catalog.get(name)?.definition !== undefined) throw INDEX_EXISTS;
     const definition = this.parseCreate(client, words);
@@ -143,19 +149,26 @@ export class NodeSearch implements Search {
   }
 
   alter(client: Client, words: readonly string[], reply: Reply): void {
-    if (this.#clusterOf(client.database)?.alter(connectionOf(client), words) === true) return;
-    const catalog = this.#ownCatalog(client);
+    const database = this.parts.scope.ofDefinition(client, "ft.alter");
+    if (this.#clusterOf(database)?.alter(connectionOf(client), words) === true) return;
+    const catalog = this.#writableCatalog(client, database);
     const name = words[0]!;
-    const definition = this.parseAlter(client, this.#definition(client.database, name), words);
+    const definition = this.parseAlter(client, this.#definition(database, name), words, database);
     catalog.put({ name, version: revisionOf(catalog.get(name)!.version, randomHex(8)), definition }, "local");
-    this.parts.indexes.of(client.database).prepare(name, undefined);
+    this.parts.indexes.of(database).prepare(name, undefined);
     reply.ok();
   }
 
   /** Returns the definition with the new fields, if the client may add them. Otherwise throws a ReplyError. */
-  parseAlter(client: Client, definition: IndexDefinition, words: readonly string[]): IndexDefinition {
+  parseAlter(
+    client: Client,
+    definition: IndexDefinition,
+    words: readonly string[],
+    database = 0,
+  ): IndexDefinition {
     // A new field removes the documents whose values do not fit it, for all users.
-    if (this.#visibility(client, "ft.alter", definition).keyPatterns !== undefined) throw ALTER_DENIED;
+    if (this.#visibility(client, "ft.alter", definition, database).keyPatterns !== undefined)
+      throw ALTER_DENIED;
     const altered = parseAlteration(definition, words.slice(1));
     checkPaths(this.parts.memory, altered);
     return altered;
@@ -165,7 +178,7 @@ export class NodeSearch implements Search {
     if (this.#clusterOf(client.database)?.drop(connectionOf(client), words) === true) return;
     const { blockedClients, deletions, indexes } = this.parts;
     const { database } = client;
-    const catalog = this.#ownCatalog(client);
+    const catalog = this.#writableCatalog(client);
     const definition = catalog.get(words[0]!)?.definition;
     if (definition === undefined) throw UNKNOWN_INDEX;
     const visibility = this.parseDrop(client, definition, words);
@@ -202,7 +215,10 @@ export class NodeSearch implements Search {
   }
 
   info(client: Client, words: readonly string[], reply: Reply): void {
-    const database = this.parts.scope.ofDescription(client, "ft.info");
+    const { scope } = this.parts;
+    const database = scope.ofDescription(client, "ft.info");
+    if (database !== 0 && scope.ofQuery(client, "ft.info", words[0]!) === 0)
+      throw indexOfDatabaseZero(words[0]!);
     if (this.#clusterOf(database)?.info(connectionOf(client), words) === true) return;
     const definition = this.#definition(database, words[0]!);
     const visibility = this.#visibility(client, "ft.info", definition, database);
@@ -305,11 +321,11 @@ export class NodeSearch implements Search {
     return { slots: undefined, keyPatterns };
   }
 
-  /** Returns the catalog of the selected database. Throws on a writable replica, which must keep its master's. */
-  #ownCatalog(client: Client): Catalog {
+  /** Throws on a writable replica, which must keep its master's definitions. */
+  #writableCatalog(client: Client, database = client.database): Catalog {
     if (this.parts.role.isReplica && client.kind !== "master") throw READ_ONLY_REPLICA;
     if (stageOf(client.database) !== 0) throw NOT_IN_STREAM; // a migration sends definitions as records
-    return this.parts.catalogs.of(client.database);
+    return this.parts.catalogs.of(database);
   }
 
   /**

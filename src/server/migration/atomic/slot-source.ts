@@ -261,7 +261,7 @@ export class SlotSource {
       onLine: (line) => {
         this.times.ackedAtMs = nowMs();
         if (this.machine.phase === "starting") this.#checkTarget(line);
-        this.#feed({ type: "answered", line, lagBytes: this.#log.end - this.#markOffset });
+        this.#feed({ type: "answered", line, lagBytes: this.#lagBytes });
       },
       drained: () => this.#pump(),
       closed: (reason) => {
@@ -270,6 +270,14 @@ export class SlotSource {
       },
     });
     this.#link = link;
+  }
+
+  /** The target could not continue the deletion of an index's documents, so the transfer waits for its end. */
+  get #lagBytes(): number {
+    const { pinned } = this.parts.keys;
+    return pinned.in(this.spec.slots).some(pinned.isDeletingDocuments)
+      ? Infinity
+      : this.#log.end - this.#markOffset;
   }
 
   /** Reads the reply to BEGIN, and stops if the target cannot store a pinned database that has keys. */

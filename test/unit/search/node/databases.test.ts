@@ -147,15 +147,32 @@ describe("an index of database 0", () => {
     expect(must("FT._LIST WITHDEFINITIONS OWN")).toEqual([]);
     must("FT.CREATE other SCHEMA n NUMERIC");
     expect([must("FT._LIST"), ask("FT.INFO i")]).toEqual([["other"], NO_INDEX]);
+    expect(ask("FT.INFO i")).toMatch("SELECT 0");
+    expect(ask("FT.INFO j")).not.toMatch("SELECT 0");
   });
 
-  test("cannot be altered or dropped from another database", () => {
+  test("is altered only from a database without indexes", () => {
+    must("SELECT 0; HSET d:zero t a; SELECT 2; FT.ALTER i SCHEMA ADD t TAG");
+    expect(must("FT.SEARCH i @t:{a} NOCONTENT")).toEqual([1, "d:zero"]);
+    expect(ask("FT.CREATE other SCHEMA n NUMERIC; FT.ALTER i SCHEMA ADD u TAG")).toEqual(NO_INDEX);
+  });
+
+  test("is not altered by a user that may only read database 0", () => {
+    const rules = "%R~* +@all db=0";
+    must(`ACL SETUSER app reset on nopass ~* +@all db=2 "(${rules})"`);
+    const [direct, proxied] = [lineClient(node), lineClient(node)];
+    direct.must("AUTH app any; SELECT 2");
+    proxied.must(`SELECT 2; CLIENT SETINFO SLOTMESH-SCRIPT-USER "app ~* +@all db=2 (${rules})"`);
+    expect(direct.ask("FT.ALTER i SCHEMA ADD t TAG")).toMatch(/^-NOPERM/);
+    expect(proxied.ask("FT.ALTER i SCHEMA ADD t TAG")).toEqual(NO_INDEX);
+  });
+
+  test("cannot be dropped from another database", () => {
     expect(ask("SELECT 2; FT.DROPINDEX i DD")).toBe("-Unknown Index name");
-    expect(ask("FT.ALTER i SCHEMA ADD t TAG")).toEqual(NO_INDEX);
     expect(findIn(0)).toEqual(["d:zero"]);
   });
 
-  const REQUESTS = ["FT.SEARCH i *", "FT.AGGREGATE i *", "FT.INFO i", "FT._LIST"];
+  const REQUESTS = ["FT.SEARCH i *", "FT.AGGREGATE i *", "FT.INFO i", "FT.ALTER i SCHEMA ADD t TAG"];
 
   test.each(["~* +@all db=2", '+ping "(~* +@all db=2)"'])("is hidden from the user %s", (rules) => {
     must(`ACL SETUSER app reset on nopass ${rules}`);
@@ -163,8 +180,11 @@ describe("an index of database 0", () => {
     direct.must("AUTH app any; SELECT 2");
     const text = `app ${rules.replaceAll('"', "")}`;
     proxied.must(`SELECT 2; CLIENT SETINFO SLOTMESH-SCRIPT-USER "${text}"`);
-    for (const client of [direct, proxied])
-      expect(REQUESTS.map((request) => client.ask(request))).toEqual([NO_INDEX, NO_INDEX, NO_INDEX, []]);
+    for (const client of [direct, proxied]) {
+      for (const request of REQUESTS)
+        expect(client.ask(request)).toBe("-i: no such index (Unknown index name)");
+      expect(client.ask("FT._LIST")).toEqual([]);
+    }
   });
 
   test("is hidden from a user with database rules behind a restricted proxy", () => {

@@ -74,7 +74,7 @@ bedScenario(
       [2],
       expect.stringMatching("no such index"),
       ["i"],
-      expect.stringMatching("no such index"),
+      expect.stringMatching(/no such index.* SELECT 0/),
       "-Unknown Index name",
     ]);
     expect(
@@ -246,17 +246,42 @@ for (const victim of ["m0", "m1"])
     },
   );
 
-bedScenario("a move ends a deletion in steps with an error", pinned([0, 0, 0]), async (bed) => {
+/** Starts FT.DROPINDEX DD on m0. The deletion stalls until `finish`, which resolves to the reply. */
+async function startDeletion(bed: Testbed): Promise<{ finish(): Promise<Plain> }> {
   const source = await withIndex(bed, 6000);
   const { deletions } = bed.server("m0").node!.layers.search;
   const step = deletions.step.bind(deletions);
-  deletions.step = () =>
-    !bed.state("m0").slots.leaving.has(SLOT) && bed.claims("m0", SLOT) ? false : step();
+  deletions.step = () => false;
   const dropped = source.call("FT.DROPINDEX", "i", "DD");
-  await moveDatabase(bed, "m0", "m1");
-  expect(await dropped).toMatch("not all deleted: the database has moved");
-  expect(await run(await select(bed, "m1"), "FT._LIST")).toEqual([[]]);
+  await bed.until(() => deletions.isActive, 1000);
+  return {
+    finish() {
+      deletions.step = step;
+      return dropped;
+    },
+  };
+}
+
+bedScenario("a move waits for a deletion in steps", pinned([0, 0, 0]), async (bed) => {
+  const deletion = await startDeletion(bed);
+  const migration = await startStreaming(bed);
+  await bed.sim.sleep(500);
+  expect(await deletion.finish()).toBe("OK");
+  expect((await migration.result()).phase).toBe("done");
+  expect(await run(await select(bed, "m1"), "FT._LIST, DBSIZE")).toEqual([[], 0]);
 });
+
+bedScenario(
+  "a deletion in steps ends although the slot is taken by force",
+  pinned([0, 0, 0]),
+  async (bed) => {
+    const deletion = await startDeletion(bed);
+    await bed.must("m1", `CLUSTER SETSLOT ${SLOT} IMPORTING $m0`);
+    await bed.must("m1", `CLUSTER SETSLOT ${SLOT} NODE $m1`);
+    await bed.until(() => !bed.claims("m0", SLOT), 5000);
+    expect(await deletion.finish()).toBe("OK");
+  },
+);
 
 bedScenario("a TEMPORARY index expires on the new owner", pinned([0, 1, 0]), async (bed) => {
   await run(await select(bed, "m0"), "FT.CREATE i TEMPORARY 3 SCHEMA n NUMERIC, HSET d n 1, SET other 1");

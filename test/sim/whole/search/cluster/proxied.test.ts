@@ -70,6 +70,7 @@ scenario("a query reaches an index of database 0 without delaying other clients"
   await run(await proxy.connect(), `${CREATE}, ${DOCUMENTS}`);
   const client = await proxy.connect(2);
   expect(await run(client, "FT.SEARCH i * LIMIT 0 0, FT.DROPINDEX i")).toEqual([[3], "-Unknown Index name"]);
+  expect(await run(client, "FT.ALTER i SCHEMA ADD t TAG, FT.SEARCH i @t:{a}")).toEqual(["OK", [0]]);
   other.process!.isPaused = true;
   void client.call(...SEARCH.split(" ")).catch(() => {});
   const startMs = sim.nowMs;
