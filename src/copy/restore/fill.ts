@@ -30,7 +30,7 @@ import { StreamSplitter } from "../source/stream-pieces.ts";
 import { ValueDecoder } from "../source/values.ts";
 import { requireDatabases, requirePermissions, requireValueSupport } from "../target/checks/abilities.ts";
 import { checkCapacity } from "../target/checks/capacity.ts";
-import { withIndexOwner } from "../target/indexes.ts";
+import { IndexOwner } from "../target/index-owner.ts";
 import { KeepingSink } from "../target/keeping-sink.ts";
 import { NeedsSink } from "../target/needs.ts";
 import { TargetWriter } from "../target/writer.ts";
@@ -116,14 +116,16 @@ export async function prepareFill(
     ui.printLine(`Restored ${count(writer.keys, "key")} from the backup.`);
     // The other masters copy the definitions of database 0 from the first one, as soon as they accept writes.
     for (const copied of indexes)
-      await withIndexOwner(deployment, copied.database, async (master) => {
-        await master.ask("CLUSTER", "RECOVER", "FILL");
-        await master.ask("SELECT", copied.database);
-        await master.ask("FT.CREATE", ...copiedWords(copied).map(bytesOf));
-      }).catch((error: unknown) => {
-        if (!(error instanceof NodeReplyError)) throw error;
-        if (!error.reply.includes("already exists")) ui.printLine(warningLine(error.message));
-      });
+      await new IndexOwner(deployment, copied.database)
+        .connect(async (master) => {
+          await master.ask("CLUSTER", "RECOVER", "FILL");
+          await master.ask("SELECT", copied.database);
+          await master.ask("FT.CREATE", ...copiedWords(copied).map(bytesOf));
+        })
+        .catch((error: unknown) => {
+          if (!(error instanceof NodeReplyError)) throw error;
+          if (!error.reply.includes("already exists")) ui.printLine(warningLine(error.message));
+        });
   };
   return { point, planLines, run };
 }

@@ -26,6 +26,12 @@ export const copiedWords = ({ definition }: CopiedIndex): string[] =>
 /** Equal for two indexes whose copies are equal. */
 export const copiedText = (index: CopiedIndex): string => JSON.stringify(copiedWords(index));
 
+/** For an index on a master that has lost its pinned database by force. The owner's index of that name supersedes the result. */
+export const asStranded = (index: StoredIndex): StoredIndex => ({
+  ...index,
+  version: { ...index.version, counter: 0 },
+});
+
 /** The methods take the source's database numbers. They throw an OperatorError for unsupported data, unless it is skipped. */
 export class SourceIndexes {
   /** One sentence for each index, alias or dictionary that was left out. */

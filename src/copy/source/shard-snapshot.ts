@@ -5,8 +5,10 @@
 import { sum } from "../../admin/text/numbers.ts";
 import { OperatorError } from "../../client/errors.ts";
 import type { StreamPosition } from "../../log/aof-position.ts";
+import type { StoredIndex } from "../../rdb/indexes/stored-index.ts";
 import { readKeyCount } from "../connected-masters.ts";
 import { type CopiedShard, ownershipOf } from "../deployment.ts";
+import { ownsDatabase } from "../key-slots.ts";
 import type { KeySink, SourceKey } from "../model.ts";
 import { overrideSink } from "../sinks.ts";
 import { MasterChanged, SourceMaster, migrationError } from "./source-master.ts";
@@ -54,8 +56,11 @@ export class ShardSnapshot {
       sink.skipped?.("hiddenKeys");
       return false;
     };
+    const index = (entry: StoredIndex): void => {
+      if (ownsDatabase(this.shard, entry.database) !== false) sink.index?.(entry);
+    };
     const name = `the snapshot of ${this.shard.address}`;
-    const keys = new RdbKeys(this.decoder, overrideSink(sink, { wants }), name);
+    const keys = new RdbKeys(this.decoder, overrideSink(sink, { wants, index }), name);
     try {
       const started = await this.#start();
       this.#master.close();

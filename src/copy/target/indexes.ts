@@ -4,18 +4,19 @@
 //
 // Nothing here may delete keys. A TEMPORARY index deletes its documents when it is dropped, and when it is idle, as
 // it is on a target that no client uses yet.
-import { NodeReplyError, OperatorError } from "../../client/errors.ts";
+import { OperatorError } from "../../client/errors.ts";
 import { isError } from "../../client/replies.ts";
 import { Sequence } from "../../io/clock.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { withoutArguments } from "../../resp/errors.ts";
+import { printableLine } from "../../resp/printable.ts";
 import { type ConnectedMaster, withMasters } from "../connected-masters.ts";
-import { type Deployment, surveyDeployment } from "../deployment.ts";
+import type { Deployment } from "../deployment.ts";
 import { databasesOf, inDatabase, indexId, type IndexName, namesText } from "../index-names.ts";
-import { ownsDatabase } from "../key-slots.ts";
 import { Omissions } from "../omissions.ts";
 import { type CopiedIndex, copiedText, copiedWords, type SourceIndexes } from "../source/indexes.ts";
 import { indexesIn, listIndexes } from "../source/live/indexes.ts";
+import { IndexOwner } from "./index-owner.ts";
 
 const SKIP_HINT = "Pass --skip-unsupported to copy the keys alone.";
 
@@ -23,23 +24,14 @@ const SKIP_HINT = "Pass --skip-unsupported to copy the keys alone.";
 export async function requireSearch(target: Deployment, indexes: readonly IndexName[]): Promise<void> {
   const names = inDatabase(indexes, 0);
   if (names.length === 0) return;
-  const probe = (master: ConnectedMaster): Promise<unknown> =>
-    master.ask("FT._LIST").catch((error: unknown) => {
+  const probe = async (master: ConnectedMaster): Promise<void> => {
+    const list = await master.askRaw("FT._LIST");
+    if (isError(list))
       throw new OperatorError(
-        `${master.address} cannot take the ${namesText(...names)} (${refusalOf(error)}). ${SKIP_HINT}`,
+        `${master.address} cannot take the ${namesText(...names)} (${printableLine(withoutArguments(list.message))}). ${SKIP_HINT}`,
       );
-    });
+  };
   await withMasters(target, (masters) => Promise.all(masters.map(probe)));
-}
-
-/** Connects to the master that creates the indexes of a database. */
-export function withIndexOwner<T>(
-  target: Deployment,
-  database: number,
-  use: (master: ConnectedMaster) => Promise<T>,
-): Promise<T> {
-  const owner = target.shards.find((shard) => ownsDatabase(shard, database) ?? shard.slots.length > 0);
-  return withMasters({ ...target, shards: [owner ?? target.shards[0]!] }, ([master]) => use(master!));
 }
 
 interface Existing {
@@ -49,8 +41,9 @@ interface Existing {
   readonly obstacle?: string;
 }
 
-async function readExisting(master: ConnectedMaster, database: number): Promise<Existing> {
-  const list = await listIndexes(master, master, database);
+async function readExisting(owner: IndexOwner): Promise<Existing> {
+  const { database } = owner;
+  const list = await owner.request((master) => listIndexes(master, master, database));
   if (!isError(list)) {
     const indexes = indexesIn(list, database);
     return {
@@ -63,7 +56,7 @@ async function readExisting(master: ConnectedMaster, database: number): Promise<
   const obstacle = /wrong number of arguments|unknown command/i.test(list.message)
     ? "cannot index that database. Redis indexes only database 0, and so does slotmesh up to 0.4.0"
     : `refuses it (${withoutArguments(list.message)})`;
-  return { texts: new Map(), obstacle: `${master.address} ${obstacle}` };
+  return { texts: new Map(), obstacle: `${owner.shard.address} ${obstacle}` };
 }
 
 const leftOutText = (indexes: readonly IndexName[], reason: string): string =>
@@ -78,9 +71,7 @@ export async function planIndexes(
   const [fresh, old, warnings]: [IndexName[], IndexName[], string[]] = [[], [], []];
   for (const database of databasesOf(indexes)) {
     const own = inDatabase(indexes, database);
-    const { texts, obstacle } = await withIndexOwner(target, database, (master) =>
-      readExisting(master, database),
-    );
+    const { texts, obstacle } = await readExisting(new IndexOwner(target, database));
     if (obstacle !== undefined) warnings.push(leftOutText(own, obstacle));
     else for (const index of own) (texts.has(index.name) ? old : fresh).push(index);
   }
@@ -118,41 +109,31 @@ export class TargetIndexes {
       const wanted = new Map(this.source.copied().map((index) => [indexId(index), index]));
       const [outdated, missing] = [lackingIn(wanted, this.#handled), lackingIn(this.#handled, wanted)];
       for (const database of databasesOf([...outdated, ...missing])) {
-        // A pinned database may have moved since the plan.
-        const target =
-          database > 0 && this.target.isCluster ? await surveyDeployment(this.target.entry) : this.target;
-        await withIndexOwner(target, database, (master) =>
-          this.#updateDatabase(
-            master,
-            database,
-            inDatabase(outdated, database),
-            inDatabase(missing, database),
-          ),
-        );
+        const owner = new IndexOwner(this.target, database);
+        await owner.locate(); // the owner at the time of the plan may have left the cluster
+        await this.#updateDatabase(owner, inDatabase(outdated, database), inDatabase(missing, database));
       }
     });
   }
 
   async #updateDatabase(
-    master: ConnectedMaster,
-    database: number,
+    owner: IndexOwner,
     outdated: readonly CopiedIndex[],
     missing: readonly CopiedIndex[],
   ): Promise<void> {
-    const listed = await readExisting(master, database);
+    const listed = await readExisting(owner);
     const existing = new Map(listed.texts);
-    if (listed.obstacle === undefined && database > 0) await master.ask("SELECT", database);
     for (const index of outdated) {
       // In another database, FT.DROPINDEX of an absent name could reach the index of database 0.
-      if (this.#owned.delete(indexId(index)) && (existing.delete(index.name) || database === 0))
-        await drop(master, index.name);
+      if (this.#owned.delete(indexId(index)) && (existing.delete(index.name) || index.database === 0))
+        await drop(owner, index);
       this.#handled.delete(indexId(index));
     }
     if (listed.obstacle !== undefined && missing.length > 0)
       this.warnings.add(leftOutText(missing, listed.obstacle));
     for (const index of missing) {
       if (existing.get(index.name) === copiedText(index)) this.#keepIdentical(index);
-      else if (listed.obstacle === undefined) await this.#create(master, index);
+      else if (listed.obstacle === undefined) await this.#create(owner, index);
       this.#handled.set(indexId(index), index);
     }
   }
@@ -162,15 +143,14 @@ export class TargetIndexes {
     if (this.replaces) this.#owned.add(indexId(index));
   }
 
-  async #create(master: ConnectedMaster, index: CopiedIndex): Promise<void> {
-    const { name, idleSeconds } = index.definition;
+  async #create(owner: IndexOwner, index: CopiedIndex): Promise<void> {
+    const { idleSeconds } = index.definition;
     const words = copiedWords(index).map(bytesOf);
-    const send = (): Promise<string | undefined> =>
-      master.ask("FT.CREATE", ...words).then(() => undefined, refusalOf);
+    const send = (): Promise<string | undefined> => owner.refusalOf("FT.CREATE", ...words);
     let refusal = await send();
     if (refusal?.includes("Index already exists") === true) {
       // RediSearch cannot drop a TEMPORARY index without its documents, and does not show whether an index is one.
-      const canReplace = master.product === "slotmesh";
+      const canReplace = owner.shard.product === "slotmesh";
       if (!this.replaces || !canReplace) {
         this.omissions.add("existingIndexes");
         this.warnings.add(
@@ -178,7 +158,7 @@ export class TargetIndexes {
         );
         return;
       }
-      await drop(master, name);
+      await drop(owner, index);
       refusal = await send();
     }
     if (refusal === undefined) {
@@ -189,9 +169,11 @@ export class TargetIndexes {
           `The ${namesText(index)} was created without TEMPORARY ${idleSeconds}, so that the target does not delete the copied keys.`,
         );
     } else if (this.source.isOptional(index.database))
-      this.warnings.add(leftOutText([index], `${master.address} refuses it (${refusal})`));
+      this.warnings.add(leftOutText([index], `${owner.shard.address} refuses it (${refusal})`));
     else
-      throw new OperatorError(`${master.address} refuses the ${namesText(index)} (${refusal}). ${SKIP_HINT}`);
+      throw new OperatorError(
+        `${owner.shard.address} refuses the ${namesText(index)} (${refusal}). ${SKIP_HINT}`,
+      );
   }
 }
 
@@ -204,15 +186,10 @@ const lackingIn = (
     others.has(id) && copiedText(others.get(id)!) === copiedText(index) ? [] : index,
   );
 
-async function drop(master: ConnectedMaster, name: string): Promise<void> {
-  const options = master.product === "slotmesh" ? ["_FORCEKEEPDOCS"] : [];
-  await master.ask("FT.DROPINDEX", bytesOf(name), ...options).catch((error: unknown) => {
-    if (!/no such index|unknown index name|index not found/i.test(refusalOf(error))) throw error;
-  });
-}
-
-/** Returns the text of an error reply, and throws any other error. */
-function refusalOf(error: unknown): string {
-  if (error instanceof NodeReplyError) return withoutArguments(error.reply);
-  throw error;
+async function drop(owner: IndexOwner, index: IndexName): Promise<void> {
+  const { address, product } = owner.shard;
+  const options = product === "slotmesh" ? ["_FORCEKEEPDOCS"] : [];
+  const refusal = await owner.refusalOf("FT.DROPINDEX", bytesOf(index.name), ...options);
+  if (refusal !== undefined && !/no such index|unknown index name|index not found/i.test(refusal))
+    throw new OperatorError(`${address} refuses to drop the ${namesText(index)} (${refusal}).`);
 }

@@ -172,6 +172,62 @@ test("an import that follows creates an index on the new owner of a database", a
   expect(await indexesOf(cluster)).toEqual(["1 i 1:", "1 j 1:"]);
 });
 
+test("a restore creates an index although the owner first refuses it", async () => {
+  await send(single, 1, "FT.CREATE i PREFIX 1 1: SCHEMA n NUMERIC");
+  const path = await saveRdb(scope, single);
+  const [owner, other] = [await cluster.masters[0]!.connect(), await cluster.masters[1]!.connect()];
+  const slot = pinnedSlotOf(1)!;
+  const migrating = ["CLUSTER", "SETSLOT", slot, "MIGRATING", String(await other.must("CLUSTER", "MYID"))];
+  const isRefused = async () => String(await owner.must("INFO", "errorstats")).includes("errorstat_TRYAGAIN");
+  await owner.ok("CONFIG", "RESETSTAT");
+  const ui = new RecordingUi(() => owner.ok(...migrating).then(() => true));
+  const [report] = await Promise.all([
+    restore({ path, entry: cluster.target, selection: new Selection(), replaces: false }, ui),
+    eventually(isRefused).then(() => owner.ok("CLUSTER", "SETSLOT", slot, "STABLE")),
+  ]);
+  expect(report).toMatchObject({ indexes: 1, warnings: [] });
+});
+
+test("a stranded definition does not replace the owner's in a copy", async () => {
+  const own = await startDeployment(scope, { masters: 2, flags: { ...PINNING, appendonly: "yes" } });
+  const [first, second] = [await own.masters[0]!.connect(), await own.masters[1]!.connect()];
+  const slot = pinnedSlotOf(1)!;
+  // The first master loses the slot and takes it back, so the second has the newer definitions.
+  for (const [taker, former, prefix] of [
+    [second, first, "owned:"],
+    [first, second, "stranded:"],
+  ] as const) {
+    await former.ok("SELECT", 1);
+    for (const name of ["i", prefix])
+      await former.ok("FT.CREATE", name, "PREFIX", 1, prefix, "SCHEMA", "n", "TAG");
+    await taker.ok("CLUSTER", "SETSLOT", slot, "IMPORTING", String(await former.must("CLUSTER", "MYID")));
+    await taker.ok("CLUSTER", "SETSLOT", slot, "NODE", String(await taker.must("CLUSTER", "MYID")));
+    await eventually(async () => String(await former.must("CLUSTER", "NODES")).includes(`[${slot}-<-`));
+  }
+  const copied = async (copy: () => Promise<unknown>): Promise<string[]> => {
+    await single.empty();
+    await copy();
+    return (await indexesOf(single)).toSorted();
+  };
+  const restoreBackup = async (): Promise<unknown> => {
+    const path = tempDir(scope);
+    await takeBackup(own.target, path);
+    return await restoreFile(path, single);
+  };
+  const [path, ...morePaths] = own.masters.map(({ dir }) => dir);
+  const restoreAofs = () =>
+    restore(
+      { path: path!, morePaths, entry: single.target, selection: new Selection(), replaces: false },
+      new RecordingUi(),
+    );
+  // An index is copied if the keys of its master are.
+  const owned = ["1 i owned:", "1 owned: owned:"];
+  for (const copy of [restoreBackup, restoreAofs])
+    expect(await copied(copy)).toEqual([...owned, "1 stranded: stranded:"]);
+  await second.ok("CLUSTER", "SETSLOT", slot, "STABLE");
+  for (const copy of [restoreBackup, () => runImport(own, single)]) expect(await copied(copy)).toEqual(owned);
+});
+
 test("undoing the flush of a database restores only its indexes", async () => {
   const own = await startDeployment(scope, { masters: 2, flags: { ...PINNING, appendonly: "yes" } });
   await fill(own);

@@ -15,12 +15,14 @@ import {
 } from "../../../io/disk.ts";
 import { crc32a } from "../../../io/hash.ts";
 import { RdbError } from "../../../rdb/errors.ts";
+import type { StoredIndex } from "../../../rdb/indexes/stored-index.ts";
 import { bytesOf, fromUnicode } from "../../../resp/byte-text.ts";
 import { quoteIfNeeded } from "../../../resp/words.ts";
 import { count, grouped, sizeText, sum } from "../../../admin/text/numbers.ts";
 import { ownsDatabase, type SlotLayout } from "../../key-slots.ts";
 import { type KeySink, qualifiedName, type SourceKey, type StoredSource } from "../../model.ts";
-import { nameSink } from "../../sinks.ts";
+import { nameSink, overrideSink } from "../../sinks.ts";
+import { asStranded } from "../indexes.ts";
 import { filteredSink, inSlots, KeyCounter, type KeyFilter } from "./file-keys.ts";
 import { type BackupFile, DRAFT_NAME, type Manifest, MANIFEST_NAME, parseManifest } from "./manifest.ts";
 import type { ValueDecoder } from "../values.ts";
@@ -144,9 +146,19 @@ export class StoredBackup implements StoredSource {
 
   async #readFile(file: BackupFile, sink: KeySink): Promise<void> {
     const path = join(this.directory, file.name);
-    const sha256 = await readRdbFile(path, this.decoder, sink, (bytes) => (this.#readBytes += bytes)).catch(
-      explainDamage,
-    );
+    const index = (entry: StoredIndex): void => {
+      const isIn = (slots: BackupFile["slots"]) =>
+        ownsDatabase({ ...this.#layout, slots }, entry.database) !== false;
+      if (isIn(file.slots)) sink.index?.(entry);
+      else if (isIn(file.importingSlots)) sink.index?.(asStranded(entry));
+    };
+    const filtered = overrideSink(sink, { index });
+    const sha256 = await readRdbFile(
+      path,
+      this.decoder,
+      filtered,
+      (bytes) => (this.#readBytes += bytes),
+    ).catch(explainDamage);
     if (sha256 !== file.sha256) throw this.#damaged(file, "does not match its checksum in the manifest");
   }
 

@@ -4,6 +4,7 @@ import type { OperatorUi } from "../../../../admin/operator-ui.ts";
 import { addCount, count, sizeText, sum } from "../../../../admin/text/numbers.ts";
 import { OperatorError } from "../../../../client/errors.ts";
 import { intersectionOf, isEmptyBitmap, emptyBitmap } from "../../../../cluster/bus/slot-bitmap.ts";
+import { pinnedSlotOf } from "../../../../engine/pinned-slots.ts";
 import { makeTemporaryDirectory, realPath, sizeOf } from "../../../../io/disk.ts";
 import { Sha256 } from "../../../../io/hash.ts";
 import type { StoredIndex } from "../../../../rdb/indexes/stored-index.ts";
@@ -11,6 +12,7 @@ import { printableLine } from "../../../../resp/printable.ts";
 import { type KeySink, qualifiedName, type SourceKey, type StoredSource } from "../../../model.ts";
 import { overrideSink } from "../../../sinks.ts";
 import { libraryNameIn } from "../../../target/libraries.ts";
+import { asStranded } from "../../indexes.ts";
 import type { ValueDecoder } from "../../values.ts";
 import { readRdbFile } from "../rdb-file.ts";
 import { chooseCuts, cutText, type StopPoint } from "./cut.ts";
@@ -220,7 +222,10 @@ class StoredAofs implements StoredSource {
         const index = (entry: StoredIndex): void => {
           const isTombstoneOfFlush =
             entry.options.length === 0 && this.#flushedIndexes.has(versionText(entry));
-          if (!isTombstoneOfFlush && this.#supplies(shard, entry.database)) sink.index?.(entry);
+          if (isTombstoneOfFlush || !this.#supplies(shard, entry.database)) return;
+          const slot = pinnedSlotOf(entry.database);
+          const isOwned = slot === undefined || this.facts.owners[slot] === shard.cut.shard.masterId;
+          sink.index?.(isOwned ? entry : asStranded(entry));
         };
         const filtered = overrideSink(sink, { wants, library, index, ...repeated });
         await readRdbFile(shard.rdbPath, this.facts.decoder, filtered, (bytes) => (this.#readBytes += bytes));
