@@ -100,7 +100,7 @@ export class PubSubHub implements MasterWatcher {
   /** Subscribes on the topic's current shards. Returns false if a feed that it leaves may have missed messages. */
   #move(topic: Topic): boolean {
     const { feeds, required, needsAllFeeds } = topic;
-    const working = feeds.filter((feed) => isActive(topic, feed));
+    const working = new Set(feeds.filter((feed) => isActive(topic, feed)));
     this.#subscribeTopic(topic);
     // A source that remains a feed was replaced because it has failed.
     const hasFailed = required[0] !== topic.required[0] && topic.feeds.includes(required[0]!);
@@ -108,7 +108,7 @@ export class PubSubHub implements MasterWatcher {
     for (const feed of topic.feeds) topic.overlap?.feeds.delete(feed);
     for (const feed of feeds.filter((each) => !topic.feeds.includes(each))) {
       const isNeeded = needsAllFeeds || required.includes(feed);
-      if (isNeeded && working.includes(feed))
+      if (isNeeded && working.has(feed))
         (topic.overlap ??= new Overlap(topic)).add(feed, feed === required[0]);
       else {
         isComplete &&= !isNeeded;
@@ -119,14 +119,9 @@ export class PubSubHub implements MasterWatcher {
   }
 
   #closeUnusedFeeds(): void {
-    const used = new Set(
-      [...this.#topics.values()].flatMap(({ feeds, overlap }) => [
-        ...feeds,
-        ...(overlap?.feeds.keys() ?? []),
-      ]),
-    );
+    const topics = [...this.#topics.values()];
     for (const [shard, feed] of this.#feeds) {
-      if (used.has(feed)) continue;
+      if (topics.some(({ feeds, overlap }) => feeds.includes(feed) || overlap?.feeds.has(feed))) continue;
       feed.close();
       this.#feeds.delete(shard);
     }

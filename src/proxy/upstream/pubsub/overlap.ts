@@ -13,6 +13,8 @@ export class Overlap {
   ageMs = 0;
   /** By message: the copies from the former feeds, less those from the current feeds. */
   readonly #surplus = new Map<string, number>();
+  /** The messages of which the current feeds may have missed a copy, because they had not subscribed yet. */
+  readonly #early = new Set<string>();
   #confirmedMs = 0;
   /** Defined once the former feeds have unsubscribed. Their replies prove that they have not stalled. */
   #catchUpChecks: readonly (() => boolean)[] | undefined;
@@ -33,9 +35,12 @@ export class Overlap {
   /** Records a message. Returns false if the other side has already supplied it. */
   admit(feed: SubscriberLink, message: Uint8Array): boolean {
     const text = byteText(message);
+    // Its surplus would suppress an identical message that the former feeds no longer supply. A duplicate is safer.
+    if (this.#catchUpChecks !== undefined && this.#early.has(text)) return true;
     const side = this.feeds.has(feed) ? 1 : -1;
     const surplus = this.#surplus.get(text) ?? 0;
     this.#surplus.set(text, surplus + side);
+    if (side === 1 && this.#confirmedMs === 0) this.#early.add(text);
     return surplus * side >= 0;
   }
 

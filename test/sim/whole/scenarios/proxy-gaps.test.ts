@@ -141,6 +141,16 @@ scenario("a reload that opens new connections neither loses nor repeats a messag
   expect([subscriber.isClosed, watcher.isClosed]).toEqual([false, false]);
 });
 
+scenario("a reload loses none of many identical messages", async (sim) => {
+  const { proxy, other, owner } = await startBoth(sim);
+  const subscriber = await subscribe(proxy);
+  sim.network.route(proxy.host, other.host).extraDelayMs = 20;
+  const publisher = { must: () => owner.must("PUBLISH", CHANNEL, "same") };
+  const sent = await publishDuring(sim, publisher, () => proxy.configure({ refuse_partial: false }));
+  // While the proxy's UNSUBSCRIBE is in transit, they can arrive twice.
+  expect(subscriber.messages.length).toBeWithin(sent.length, sent.length + 25);
+});
+
 scenario("a client is disconnected if its source stalls and is replaced at once", async (sim) => {
   const { cluster, proxy, other } = await startBoth(sim, {}, 1);
   const subscriber = await subscribe(proxy);
