@@ -18,6 +18,9 @@ export function formatScriptUser({ name, rules, isRestricted }: User): string | 
   return texts.get(rules);
 }
 
+/** True if a result of `formatScriptUser` has rules for databases. */
+export const isConfined = (scriptUser = ""): boolean => / (db=|resetdbs )/.test(scriptUser);
+
 /**
  * Throws RuleError.
  * @param sender the user of the connection. The rules could exceed those of a restricted sender, so the result then

@@ -2,7 +2,7 @@
 // clients, and follows the slot map. A client with state has its own link, and stays with that node until the node
 // hands the state over or fails. docs/contributors/proxy.md describes the handover.
 import { READ_ONLY_CLIENT_NAME } from "../../acl/read-only-client.ts";
-import { formatScriptUser, SCRIPT_USER_ATTRIBUTE } from "../../acl/script-user.ts";
+import { formatScriptUser, isConfined, SCRIPT_USER_ATTRIBUTE } from "../../acl/script-user.ts";
 import { reasonOf } from "../../io/reason.ts";
 import { openSockets } from "../../io/sockets.ts";
 import { MOVED_PUSH, RESUME_ATTRIBUTE } from "../../resp/bound-connection.ts";
@@ -234,8 +234,9 @@ export class Owner implements PushListener {
     const { link, profile: before } = own;
     const profile = this.#profile;
     if (this.#needsUpdate(before)) {
-      if (!link.isBound) return this.closeOwnLink("the owner cannot change the connection");
       const { isNoTouch, isReadOnly, protocol, scriptUser } = profile;
+      if (!link.isBound || (isConfined(scriptUser) && !link.hasExtensions))
+        return this.closeOwnLink("the owner cannot change the connection");
       if (scriptUser !== before.scriptUser)
         await runOn(link, ["CLIENT", "SETINFO", SCRIPT_USER_ATTRIBUTE, bytesOf(scriptUser ?? "")]);
       if (isNoTouch !== before.isNoTouch)

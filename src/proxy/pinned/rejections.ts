@@ -3,7 +3,6 @@
 import { MESSAGE_OUT_OF_ORDER, SLOT_IS_OPEN } from "../../resp/bound-connection.ts";
 import { LOADING, MASTER_DOWN, ReplyError, WAIT_ON_REPLICA, WAITAOF_ON_REPLICA } from "../../resp/errors.ts";
 import { ShardError } from "../upstream/destination.ts";
-import { LACKS_DATABASE_RULES, OWNER_TOO_OLD } from "../upstream/handshake.ts";
 import { isUnmarkedClusterDown } from "./unbound/errors.ts";
 
 const REJECTIONS: ReadonlySet<string> = new Set(
@@ -25,7 +24,6 @@ export const isRejection = (error: string, isBound: boolean): boolean =>
 export function refusalIn(error: ReplyError): ReplyError | undefined {
   const text = error instanceof ShardError ? error.shardReply : error.message;
   if (text === undefined) return undefined;
-  if (LACKS_DATABASE_RULES.test(text)) return OWNER_TOO_OLD;
   if (codeOf(text) === "BUSY") return new ReplyError(text);
   return ["WRONGPASS", "NOAUTH", "NOPERM"].includes(codeOf(text)) ? error : undefined;
 }

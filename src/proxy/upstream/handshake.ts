@@ -1,7 +1,7 @@
 // Prepares a new connection to a shard in two pipelined rounds: login and identity, then the profile's state.
 // Client requests wait for the whole handshake: after a failed SELECT, writes would go to database 0.
 import { READ_ONLY_CLIENT_NAME } from "../../acl/read-only-client.ts";
-import { SCRIPT_USER_ATTRIBUTE } from "../../acl/script-user.ts";
+import { isConfined, SCRIPT_USER_ATTRIBUTE } from "../../acl/script-user.ts";
 import { isConnectionRefusal, isNoPasswordError, toolNameRequest } from "../../client/resp-client.ts";
 import { after } from "../../io/clock.ts";
 import type { Connection } from "../../io/sockets.ts";
@@ -18,10 +18,9 @@ import { errorText, ignoreReply, isError, ReplyCollector, type ReplyReceiver } f
 const RETRY_MS = 100;
 const PROBE_INTERVAL_MS = 2000;
 const UNSUPPORTED = /^(ERR|NOPERM|NOAUTH) /;
-/** How releases up to 0.4.0 reject a user with rules for databases. Their tracking and search would ignore the rules. */
-export const LACKS_DATABASE_RULES = /^ERR slotmesh cannot restrict a user to some databases/;
-export const OWNER_TOO_OLD = new ReplyError(
-  "NOPERM the database's owner cannot enforce this user's rules for databases: upgrade the nodes to a release after 0.4.0",
+const CANNOT_CONFINE = new ReplyError(
+  "NOPERM the database's owner cannot enforce this user's rules for databases: " +
+    "it needs a release after 0.4.0, and the proxy's own user needs CLIENT SETINFO",
 );
 
 interface Step {
@@ -182,7 +181,9 @@ export class Handshake {
       request: ["CLIENT", "SETINFO", attribute, value],
       onReply: (error) => {
         this[flag] = error === "";
-        this.#failOn(error, UNSUPPORTED);
+        // Release 0.4.0 may accept the rules for databases, but its tracking and search ignore them.
+        if (UNSUPPORTED.test(error) && isConfined(this.profile.scriptUser)) this.link.fail(CANNOT_CONFINE);
+        else this.#failOn(error, UNSUPPORTED);
       },
     });
     yield optional(BIND_ATTRIBUTE, "yes", "isBound");
@@ -194,13 +195,15 @@ export class Handshake {
       request,
       onReply: (error, reply) => {
         this.deniesScripts ||= !expected.test(byteText(reply));
-        if (this.profile.isPinned === true && LACKS_DATABASE_RULES.test(error)) this.link.fail(OWNER_TOO_OLD);
         // An error such as BUSY passes, so the next connection asks again.
         if (error !== "" && !UNSUPPORTED.test(error)) this.link.fail(new ReplyError(error));
       },
     });
     yield proof(["CLIENT", "SETINFO", SCRIPT_USER_ATTRIBUTE, bytesOf(scriptUser)], /^\+OK/);
     // Some servers accept any attribute. Only slotmesh has pinned databases.
-    if (this.profile.isPinned !== true) yield proof(["INFO", "server"], /^slotmesh_version:/m);
+    if (this.profile.isPinned === true) return;
+    // Only a release that checks scripts also applies rules for databases.
+    if (isConfined(scriptUser)) this.deniesScripts = !this.checksScripts;
+    else yield proof(["INFO", "server"], /^slotmesh_version:/m);
   }
 }

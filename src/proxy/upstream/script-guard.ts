@@ -1,4 +1,5 @@
 // Keeps a restricted user's scripts and searches from a shard that would run them with the permissions of the proxy's own user.
+import { isConfined } from "../../acl/script-user.ts";
 import { byteText } from "../../resp/byte-text.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import { ReplyError } from "../../resp/errors.ts";
@@ -38,16 +39,14 @@ export const isScript = (bytes: Uint8Array): boolean =>
 
 /** Returns the error reply for a request that a shard must not run without the profile's script user. */
 export function denialOf(
-  { database, scriptUser = "" }: ConnectionProfile,
+  { database, scriptUser }: ConnectionProfile,
   bytes: Uint8Array,
   from: number,
   to: number,
 ): Uint8Array | undefined {
   const name = guardedNameOf(bytes, from, to);
   if (SCRIPT_COMMAND.test(name)) return SCRIPT_DENIED;
-  return database !== 0 && /^ft\./i.test(name) && / (db=|resetdbs )/.test(scriptUser)
-    ? SEARCH_DENIED
-    : undefined;
+  return database !== 0 && /^ft\./i.test(name) && isConfined(scriptUser) ? SEARCH_DENIED : undefined;
 }
 
 /** Returns the receiver for the reply to `INVALID_CALL`. */

@@ -139,3 +139,16 @@ test("add-node with only a password accepts a node without one, and reports user
     expect.stringContaining(`a restart loses the users of ${added.address}`),
   ]);
 });
+
+test("add-node refuses a node that lacks rules for databases", async () => {
+  const [first, added] = await Promise.all([startSlotmesh(scope), startRedis(scope, FLAGS)]);
+  await ownAllSlots(first);
+  await (await first.connect()).ok("ACL", "SETUSER", "shop", "db=1");
+  const args = ["add-node", added.address, first.address, "--yes"];
+  const { code, output } = await run([...slotmesh(TESTED_RUNTIME), ...args]);
+  expect([code, output]).toEqual([
+    1,
+    expect.stringContaining("cannot limit the user shop to some databases"),
+  ]);
+  expect(await (await added.connect()).ask("ACL", "USERS")).toEqual(["default"]);
+});

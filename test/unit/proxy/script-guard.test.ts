@@ -13,12 +13,7 @@ import { startFakeNode } from "./fake-node.ts";
 const scope = fileScope();
 const CALLS = ["eval", "EVALSHA", "Eval_Ro", "EVALSHA_RO", "FCALL", "fcall_ro"];
 
-test.each([
-  ["slotmesh", "+OK", true],
-  ["slotmesh", "-ERR Unrecognized option", false],
-  ["redis", "+OK", false],
-  ["redis", "-NOPERM denied", false],
-])("%s that replies %s to the script user receives scripts: %p", async (product, reply, isAllowed) => {
+async function startShard(product: string, reply: string) {
   const [port] = await freePorts(1);
   const info = `${product}_version:1`;
   const handshake: Record<string, string> = { CLIENT: reply, INFO: `$${info.length}\r\n${info}` };
@@ -30,11 +25,29 @@ test.each([
   );
   const set = new FixedShards(settings!, new Log(undefined, Date.now), () => {});
   scope.defer(() => set.stop());
-  const link = set.shards[0]!.link({ protocol: 2, database: 0, scriptUser: "app on +@all" }, 0);
+  return { shard: set.shards[0]!, received };
+}
+
+test.each([
+  ["slotmesh", "+OK", true],
+  ["slotmesh", "-ERR Unrecognized option", false],
+  ["redis", "+OK", false],
+  ["redis", "-NOPERM denied", false],
+])("%s that replies %s to the script user receives scripts: %p", async (product, reply, isAllowed) => {
+  const { shard, received } = await startShard(product, reply);
+  const link = shard.link({ protocol: 2, database: 0, scriptUser: "app on +@all" }, 0);
   const replies = await Promise.all(
     [...CALLS, "MGET"].map(async (name) => byteText(await sendRequest(link, encodeRequest([name, "a", 0])))),
   );
   expect(replies.pop()).toBe(":7\r\n");
   for (const each of replies) expect(each).toMatch(isAllowed ? /^:/ : /^-NOPERM the proxy cannot enforce/);
   expect(received).toEqual([...CALLS.map((name) => (isAllowed ? name : "EVAL")), "MGET"]);
+});
+
+test("slotmesh 0.4.0 receives no search of a confined user, although it accepts the rules", async () => {
+  const { shard, received } = await startShard("slotmesh", "+OK");
+  const link = shard.link({ protocol: 2, database: 1, scriptUser: "shop on &* db=1 +@all" }, 0);
+  const reply = await sendRequest(link, encodeRequest(["FT.SEARCH", "index", "*"]));
+  expect(byteText(reply)).toMatch(/^-NOPERM this shard cannot keep a search/);
+  expect(received).toEqual(["SELECT", "EVAL"]);
 });

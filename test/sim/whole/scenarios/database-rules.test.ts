@@ -1,5 +1,7 @@
 // Users that are confined to a pinned database, while the database moves or the rules change.
-import { expect } from "bun:test";
+import { expect, spyOn } from "bun:test";
+import { ReplyError } from "../../../../src/resp/errors.ts";
+import { BoundPipelines } from "../../../../src/server/cluster/bound/pipelines.ts";
 import type { Connection } from "../connection.ts";
 import type { ProxyConnection, ProxyServer } from "../proxy.ts";
 import { migrateSlot, scenario } from "../steps.ts";
@@ -66,4 +68,26 @@ scenario("tracking is confined even if the proxy's own user is restricted", asyn
   await run(await proxy.connect(2), "SET own 1");
   await sim.sleep(1000);
   expect(client.pushes).toEqual([["invalidate", ["own"]]]);
+});
+
+const CANNOT_CONFINE = /^-NOPERM the database's owner cannot enforce/;
+
+scenario("an owner of release 0.4.0 serves no confined client", async (sim) => {
+  // That release lacks SLOTMESH-LINK. It accepts any rules from a restricted proxy, and ignores them.
+  const declare = spyOn(BoundPipelines.prototype, "declare").mockImplementation(() => {
+    throw new ReplyError("ERR Unrecognized option");
+  });
+  sim.cleanups.push(() => declare.mockRestore());
+  const { proxy } = await startBoth(sim, usersWith("db=2"));
+  expect(await (await logIn(proxy)).call("FT._LIST")).toMatch(CANNOT_CONFINE);
+  const tracking = await proxy.connect(2, 3);
+  expect(await run(tracking, "CLIENT TRACKING ON BCAST, AUTH shop x")).toEqual(["OK", "OK"]);
+  expect(await tracking.call("GET", "own")).toBe("-NOREPLY");
+});
+
+scenario("a proxy that may not pass on the rules serves no confined client", async (sim) => {
+  const { owner, proxy } = await startBoth(sim, usersWith("db=2"));
+  await owner.must("ACL", "SETUSER", "default", "-client|setinfo");
+  expect(await (await logIn(proxy)).call("GET", "own")).toMatch(CANNOT_CONFINE);
+  expect(await (await proxy.connect(2)).call("GET", "own")).toBeNull();
 });
