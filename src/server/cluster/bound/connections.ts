@@ -253,7 +253,9 @@ export class BoundConnections implements Bindings {
     const { journals, pubsub, transactions } = this.parts;
     const client = connectionOf(caller);
     const database = client.boundDatabase;
-    if (database === 0) throw cannotResume("the connection is not bound");
+    // The permissions are those of the selected database.
+    if (database === 0 || database !== client.database)
+      throw cannotResume("the connection is not bound to its selected database");
     if (needsTicket(client) || client.cannotBlock) throw NOT_FRESH;
     const ticket = parseTicket(text, database);
     const { subscriptions, watches } = ticket;

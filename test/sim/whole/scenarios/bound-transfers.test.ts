@@ -317,6 +317,10 @@ bedScenario("a ticket is validated and grants no permission", pinned([0, 0, 0]),
   ])
     expect(await next.call(...RESUME, text)).toMatch(/^-ERR cannot resume: the ticket/);
   expect(await (await select(bed, "m1")).call(...RESUME, ticket)).toMatch(/not bound/);
+  // The permissions of another database must not count for the ticket's keys.
+  await next.must("SELECT", 0);
+  expect(await next.call(...RESUME, ticket)).toMatch(/not bound/);
+  await next.must("SELECT", 1);
   for (const rule of ["-subscribe", "-watch", "resetkeys", "resetchannels", "-get"]) {
     await bed.must("m1", `ACL SETUSER app reset on nopass +@all ~a &c ${rule}`);
     await next.must("AUTH", "app", "x");
