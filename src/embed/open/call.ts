@@ -11,12 +11,15 @@ import { refuseConnectionState } from "../requests/request.ts";
 export function prepareCall(call: readonly unknown[]): {
   readonly request: Uint8Array;
   readonly isBlocking: boolean;
+  /** True for a command such as SCRIPT KILL, which uses no database and must run while a server refuses SELECT. */
+  readonly runsWhileBusy: boolean;
 } {
   const request = encodeCall(call);
   const args = decodeRequest(request);
   const row = commandTable.rows[commandTable.resolveArgs(args)];
   refuseConnectionState(row);
-  return { request, isBlocking: row !== undefined && canBlockOnKeys(row, args) };
+  const runsWhileBusy = row?.command.flags.includes("allow_busy") === true;
+  return { request, isBlocking: row !== undefined && canBlockOnKeys(row, args), runsWhileBusy };
 }
 
 /**

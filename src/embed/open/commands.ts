@@ -18,7 +18,7 @@ export interface Caller {
 }
 
 interface Call {
-  readonly database: number;
+  readonly database: number | undefined;
   readonly request: Uint8Array;
   resolve(reply: Uint8Array): void;
   reject(error: unknown): void;
@@ -43,14 +43,14 @@ export class Commands {
 
   async run(database: number, call: readonly unknown[], caller: Caller): Promise<CommandReply> {
     if (caller.isClosed) throw closedError();
-    const { request, isBlocking } = prepareCall(call);
+    const { request, isBlocking, runsWhileBusy } = prepareCall(call);
     this.#pendingCalls++;
     keepAliveWhile(this.#hasPendingCalls);
     try {
       return decodeReply(
         await (isBlocking
           ? this.#sendAlone(database, call, caller)
-          : this.#sendInOrder(database, request, caller)),
+          : this.#sendInOrder(runsWhileBusy ? undefined : database, request, caller)),
       );
     } finally {
       if (--this.#pendingCalls === 0) stopKeepingAlive(this.#hasPendingCalls);
@@ -75,7 +75,11 @@ export class Commands {
     if (this.#pendingCalls === 0) this.#link?.close();
   }
 
-  #sendInOrder(database: number, request: Uint8Array, { timeoutMs }: Caller): Promise<Uint8Array> {
+  #sendInOrder(
+    database: number | undefined,
+    request: Uint8Array,
+    { timeoutMs }: Caller,
+  ): Promise<Uint8Array> {
     const reply = new Promise<Uint8Array>((resolve, reject) => {
       const call = { database, request, resolve, reject };
       this.#unanswered.add(call);

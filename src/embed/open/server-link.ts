@@ -39,8 +39,9 @@ export class ServerLink {
   /**
    * Resolves to the reply, or to undefined if the request has certainly not run. The calls of one link settle in their
    * order.
+   * @param database undefined if any will do
    */
-  send(database: number, request: Uint8Array): Promise<Uint8Array | undefined> {
+  send(database: number | undefined, request: Uint8Array): Promise<Uint8Array | undefined> {
     if (database === this.#database && this.#queuedCount === 0) return this.#sendNow(request);
     this.#queuedCount++;
     const sent = this.#queue.run(() =>
@@ -51,10 +52,10 @@ export class ServerLink {
 
   /** Resolves once the request is sent. If SELECT fails, its result stands for that of the request. */
   async #selectAndSend(
-    database: number,
+    database: number | undefined,
     request: Uint8Array,
   ): Promise<{ reply: Promise<Uint8Array | undefined> }> {
-    if (database !== this.#database) {
+    if (database !== undefined && database !== this.#database) {
       const reply = this.#sendNow(encodeRequest(["SELECT", database]));
       if (((await reply)?.[0] ?? ERROR) === ERROR) return { reply };
       this.#database = database;

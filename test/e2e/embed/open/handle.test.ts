@@ -73,6 +73,18 @@ test("commandIn keeps the order of the calls, and runs none in another database"
   expect([await commandIn(1, "DBSIZE"), await command("DBSIZE")]).toEqual([0, 1]);
 });
 
+test("command() can kill a slow script after a call in another database", async () => {
+  await using server = await openServer({ ...(await newOptions()), config: { "busy-reply-threshold": 1 } });
+  const client = new Redis(server.url);
+  scope.defer(() => client.disconnect());
+  await server.commandIn(1, "PING");
+  const script = messageOf(client.eval("while true do end", 0));
+  await eventually(async () => (await messageOf(server.commandIn(1, "PING"))).startsWith("BUSY"));
+  expect(await messageOf(server.command("SCRIPT", "KILL"))).toBe("OK");
+  expect(await script).toContain("killed");
+  client.disconnect();
+});
+
 test("handles share a server until the last one is closed", async () => {
   const options = await newOptions();
   const [first, second] = await Promise.all([openServer(options), openServer({ dir: `${options.dir}/.` })]);
