@@ -182,6 +182,11 @@ test.each(["../a", "-a", "a;b", "*", "0.0.0.0", "::", "7000", "1.2.3", "a:0", "a
   (list) => expect(() => planOf(`--hosts=${list}`)).toThrow("see slotmesh init --help"),
 );
 
+test("the proxies of hosts on one machine avoid the ports of their nodes", async () => {
+  const output = await mustInit(copy(), "--hosts", "a:7002=127.0.0.11,a:7004=127.0.0.11,d:7002=127.0.0.14");
+  expect(output.match(/(?<=--peers .* --proxy-port )\d+/g)).toEqual(["6998", "6997", "7001"]);
+});
+
 test("--app adds a confined user once, and keeps the file's other lines", async () => {
   const directory = copy();
   const edited = before["users.acl"]!.trimEnd().replaceAll("\n", "\r\n");
