@@ -128,7 +128,8 @@ function addGossipedNode(step: StepContext, sender: ClusterNode, entry: GossipEn
 /**
  * Applies a CLUSTER FORGET that was run on another node. The FORGET is ignored in these cases:
  * 1. The forgotten node is this node's master.
- * 2. The forgotten node has joined again since the FORGET.
+ * 2. The forgotten node has joined again since the FORGET. An unreachable node that has never sent a packet has not
+ *    joined: outdated gossip has added it, after a restart had cleared this node's blacklist.
  * 3. The forgotten node owns slots and has not failed. Such a FORGET is probably a mistake, and would remove
  *    that node's data from the cluster. The node that ran the FORGET later adds the forgotten node again from
  *    gossip.
@@ -140,7 +141,8 @@ function applyForgotten(step: StepContext, { id, forSec }: Forgotten): void {
   if (node.slotCount > 0 && !hasFailed(node)) return;
   const forMs = Math.min(forSec * 1000, BLACKLIST_MS);
   const forgottenAtMs = nowMs + forMs - BLACKLIST_MS;
-  if (node.knownSinceMs > forgottenAtMs + FORGET_PROPAGATION_MS) return;
+  const isOnlyGossiped = node.replicationOffsetAtMs === 0 && isSuspectedOrFailed(node);
+  if (node.knownSinceMs > forgottenAtMs + FORGET_PROPAGATION_MS && !isOnlyGossiped) return;
   step.log("notice", `Removing node ${id}: CLUSTER FORGET was run on another node.`);
   step.removeNode(node);
   state.forget(id, nowMs, forMs);
