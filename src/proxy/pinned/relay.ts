@@ -37,8 +37,8 @@ export class Relay implements PushListener, StatefulSession {
   #database: PinnedDatabase;
   #joined: { readonly node: ProxyShard; readonly link: ShardLink; atMs: number } | undefined;
   #questionCount = 0;
-  /** By the number of the question. */
-  readonly #onAnswer = new Map<number, (answer: string) => void>();
+  /** By the number of the question. `end` stops the wait for further answers. */
+  readonly #questions = new Map<number, { take(answer: string): void; end(): void }>();
 
   constructor(
     private readonly pool: SessionPool,
@@ -67,6 +67,7 @@ export class Relay implements PushListener, StatefulSession {
     const joined = this.#joined;
     this.#joined = undefined;
     joined?.node.closeDedicatedLink(joined.link);
+    for (const question of this.#questions.values()) question.end();
   }
 
   /** Resolves to the number of recipients, or to the cause of a failure. Any message joins the relay. */
@@ -124,15 +125,16 @@ export class Relay implements PushListener, StatefulSession {
     const number = ++this.#questionCount;
     const answers: string[] = [];
     let expectedCount = Infinity;
-    const answered = new Promise<void>((resolve) =>
-      this.#onAnswer.set(number, (answer) => void (answers.push(answer) >= expectedCount && resolve())),
-    );
     const sent = this.#send(`ask ${number} ${question}`);
     const link = this.#joined?.link;
+    const answered = new Promise<void>((end) => {
+      const take = (answer: string): void => void (answers.push(answer) >= expectedCount && end());
+      this.#questions.set(number, { take, end });
+    });
     const outcome = await sent;
     if (typeof outcome === "number") expectedCount = outcome;
     if (typeof outcome === "number" && answers.length < outcome) await waitAtMost(RELAY_SILENCE_MS, answered);
-    this.#onAnswer.delete(number);
+    this.#questions.delete(number);
     // An owner of an earlier release has no relay.
     if (typeof outcome !== "number") return link?.isOpen === true && !link.hasExtensions ? [] : outcome;
     return answers.length >= outcome || link?.isOpen === true ? answers : RELAY_NOT_READY;
@@ -147,7 +149,8 @@ export class Relay implements PushListener, StatefulSession {
     const [head = "", number] = /^(?:ask|answer(?= \d+ \d+ )) (\d+) /.exec(message) ?? [];
     if (word !== RELAY_PUSH || number === undefined) return true;
     const body = message.slice(head.length);
-    if (head.startsWith("answer")) this.#onAnswer.get(Number(number))?.(body.slice(body.indexOf(" ") + 1));
+    if (head.startsWith("answer"))
+      this.#questions.get(Number(number))?.take(body.slice(body.indexOf(" ") + 1));
     else
       void this.respond(body).then(
         contained((answer) => {

@@ -14,12 +14,15 @@ const JOINING_MS = 3000;
 const QUESTION = /^ask \d+ (list|kill|unblock)\b/;
 const ANSWER = /^answer \d+ (\d+) /;
 
+interface Group {
+  readonly readyAtMs: number;
+  /** Each member has the time of the first question since its last message, or Infinity. */
+  readonly members: Map<ClientConnection, number>;
+}
+
 export class ProxyRelay {
   /** By owned database. */
-  readonly #groups = new Map<
-    number,
-    { readonly readyAtMs: number; readonly members: Set<ClientConnection> }
-  >();
+  readonly #groups = new Map<number, Group>();
 
   /** @param authorize throws a ReplyError unless the connection's user may run that subcommand of CLIENT */
   constructor(
@@ -30,13 +33,13 @@ export class ProxyRelay {
   /** @param isFirstOwner true in a new cluster, where no proxy can have joined another node or process */
   onOwned(database: number, isFirstOwner: boolean): void {
     const readyAtMs = steadyMs() + (isFirstOwner ? 0 : JOINING_MS);
-    this.#groups.set(database, { readyAtMs, members: new Set() });
+    this.#groups.set(database, { readyAtMs, members: new Map() });
   }
 
   onLost(database: number): void {
-    const members = [...(this.#groups.get(database)?.members ?? [])];
+    const members = [...(this.#groups.get(database)?.members.keys() ?? [])];
     this.#groups.delete(database);
-    for (const member of members) member.finish();
+    for (const member of members) member.end();
   }
 
   leave(client: Client): void {
@@ -47,21 +50,34 @@ export class ProxyRelay {
   send(client: ClientConnection, message: string): number {
     const group = this.#groups.get(client.boundDatabase);
     if (group === undefined) throw RELAY_NOT_READY;
-    group.members.add(client);
+    group.members.set(client, Infinity);
     if (message === "join") return 0;
     const [, subcommand] = QUESTION.exec(message) ?? [];
     const [, askerId] = ANSWER.exec(message) ?? [];
     if (subcommand === undefined && askerId === undefined) throw SYNTAX;
     const nowMs = steadyMs();
     if (subcommand !== undefined && nowMs < group.readyAtMs) throw RELAY_NOT_READY;
-    const recipients = [...group.members].filter((member) =>
+    if (subcommand !== undefined && group.members.size > 1) this.authorize(client, subcommand);
+    const recipients =
       askerId === undefined
-        ? member !== client && nowMs - member.lastActiveAtMs < RELAY_SILENCE_MS
-        : member.id === Number(askerId),
-    );
-    if (subcommand !== undefined && recipients.length > 0) this.authorize(client, subcommand);
+        ? chooseRespondents(group, client, nowMs)
+        : [...group.members.keys()].filter(({ id }) => id === Number(askerId));
     const push = bytesOf(`>3\r\n${bulk(RELAY_PUSH)}${bulk(String(client.id))}${bulk(message)}`);
     for (const recipient of recipients) this.pubsub.push(recipient, push);
     return recipients.length;
   }
+}
+
+/**
+ * Records a question to the other members, and returns those that have not ignored an earlier one. Missing heartbeats
+ * prove nothing: after a stall of this node, they are still unread.
+ */
+function chooseRespondents({ members }: Group, asker: ClientConnection, nowMs: number): ClientConnection[] {
+  const respondents: ClientConnection[] = [];
+  for (const [member, askedAtMs] of members) {
+    if (member === asker || nowMs - askedAtMs >= RELAY_SILENCE_MS) continue;
+    members.set(member, Math.min(askedAtMs, nowMs));
+    respondents.push(member);
+  }
+  return respondents;
 }

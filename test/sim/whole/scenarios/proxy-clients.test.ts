@@ -91,6 +91,44 @@ scenario("the list stays whole through a move and a failover", async (sim) => {
   expect(await lists).toEqual(["caller,idle"]);
 });
 
+scenario("the list is whole after a move and a return that the proxy has missed", async (sim) => {
+  const { caller, named, other, owner, second } = await startTwo(sim);
+  const far = await named(second, "far");
+  second.process.isPaused = true;
+  await migrateSlot(sim, owner, other, SLOT);
+  await migrateSlot(sim, other, owner, SLOT);
+  second.process.isPaused = false;
+  expect([await listed(caller), await listed(far)]).toEqual([
+    ["caller", "far"],
+    ["caller", "far"],
+  ]);
+});
+
+scenario("a stall of the owner hides no proxy", async (sim) => {
+  const { caller, named, owner, second } = await startTwo(sim);
+  await named(second, "far");
+  await listed(caller);
+  const heal = second.cutOff([owner]); // its heartbeats reach the owner after the question
+  owner.process!.isPaused = true;
+  await sim.sleep(5500);
+  const names = listed(caller);
+  await sim.sleep(100);
+  owner.process!.isPaused = false;
+  await sim.sleep(100);
+  heal();
+  expect(await names).toEqual(["caller", "far"]);
+});
+
+scenario("a move ends the wait for the answers of other proxies", async (sim) => {
+  const { caller, named, other, owner, second } = await startTwo(sim);
+  await named(second, "far");
+  second.process.isPaused = true;
+  const reply = caller.pipeline([["CLIENT", "LIST"]], 4500);
+  await migrateSlot(sim, owner, other, SLOT);
+  second.process.isPaused = false;
+  expect(namesIn((await reply)[0])).toEqual(["caller", "far"]);
+});
+
 scenario("a proxy that is cut off leaves the list, and returns with its clients", async (sim) => {
   const { caller, cluster, named, second } = await startTwo(sim);
   await named(second, "far");
@@ -130,11 +168,12 @@ scenario("subscribers and blocked clients do not use up the owner's maxclients",
 });
 
 scenario("a client gets an error while other clients fill the owner's maxclients", async (sim) => {
-  const { proxy, owner } = await startBoth(sim, {}, 0, { maxclients: "20" });
+  const { proxy, owner } = await startBoth(sim);
   const client = await proxy.connect(2);
   await client.must("GET", "k");
   const others = Array.from({ length: 20 }, () => owner.connect());
   await sim.sleep(100);
+  await owner.must("CONFIG", "SET", "maxclients", 15); // the number of bus links varies
   expect(await client.pipeline([["BLPOP", "l", 1]], 5000)).toEqual(["-ERR max number of clients reached"]);
   for (const other of others) other.close();
   expect(await client.call("BLPOP", "l", 1)).toBeNull();
