@@ -98,7 +98,9 @@ export class PinnedDatabase implements MasterWatcher {
   addStateful(session: StatefulSession): void {
     this.#stateful.add(session);
     this.cluster.watchers.add(this);
-    this.#timer ??= every(CHECK_INTERVAL_MS, () => this.#stateful.forEach((each) => each.check()));
+    const start = (): Timer => every(CHECK_INTERVAL_MS, () => this.#stateful.forEach((each) => each.check()));
+    // After an `await`, no domain is current, and the timer would keep an intercepted cluster's process alive.
+    this.#timer ??= this.listedOwner.domain?.within(start) ?? start();
   }
 
   removeStateful(session: StatefulSession): void {

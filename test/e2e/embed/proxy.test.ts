@@ -84,6 +84,19 @@ test.each([
   expect(result).toMatchObject({ output: "1,2\n", code: 0 });
 });
 
+test("a client of a pinned database leaves nothing that keeps an intercepted process alive", async () => {
+  const program = `
+    import { Redis } from "ioredis";
+    import { startCluster } from "./src/embed/index.ts";
+    const config = { "cluster-pinned-databases": "yes" };
+    const cluster = await startCluster({ replicas: 0, config, intercept: "redis://cache.test:7000" });
+    const redis = new Redis((await cluster.proxy()).url, { db: 1 });
+    console.log(await redis.incr("n"));
+    redis.disconnect();`;
+  const result = await run([process.execPath, "-e", program], { cwd: ROOT });
+  expect(result).toMatchObject({ output: "1\n", code: 0 });
+});
+
 test("stop() leaves none of the proxy's timers pending", async () => {
   const program = `
     import { Redis } from "ioredis";
