@@ -65,7 +65,11 @@ export function sendToAnyNode(router: ShardRouter, row: Row): void {
   const { redirects, shards } = router.set;
   // The node retries for seconds before it replies TRYAGAIN, which would stall a shared connection.
   if (redirects !== undefined)
-    return router.forwardDedicated((router.client.id * SLOT_STRIDE) % SLOT_COUNT, false, false);
+    return router.forwardDedicated(
+      ((router.client.id % SLOT_COUNT) * SLOT_STRIDE) % SLOT_COUNT,
+      false,
+      false,
+    );
   if (shards.length > 1)
     throw new ReplyError(
       `ERR '${row.fullName}' covers all keys, which the proxy supports only for a cluster or a single shard`,
