@@ -395,7 +395,7 @@ describe("with running masters", () => {
       await run(client, "SET a 1; SET b 1; SET c 1");
       expect(await next(cache)).toEqual(["invalidate", ["c"]]);
       expect(await next(subscriber)).toEqual(["message", "__redis__:invalidate", ["b"]]);
-      expect(await errorOf(cache, "SELECT 0")).toContain("CLIENT TRACKING OFF");
+      expect(await errorOf(tracker, "SELECT 0")).toContain("BCAST or REDIRECT");
       expect(await run(cache, "CLIENT TRACKING OFF; SELECT 0")).toBe("OK");
       await client.must("DEL", "b");
       expect(await next(subscriber)).toEqual(["message", "__redis__:invalidate", ["b"]]);

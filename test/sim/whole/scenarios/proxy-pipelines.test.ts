@@ -1,7 +1,7 @@
 // What the clients of a pinned database see of the links that they share: messages in a pipeline, and slow scripts.
 import { expect } from "bun:test";
 import type { Simulation } from "../../io/simulation.ts";
-import { migrateSlot, scenario } from "../steps.ts";
+import { luaSpin, luaWhile, migrateSlot, scenario, untilPromoted } from "../steps.ts";
 import { run } from "./support/pinned.ts";
 import { SLOT, startBoth } from "./support/proxied.ts";
 
@@ -64,10 +64,10 @@ scenario("a message follows a write that fails for good", async (sim) => {
 });
 
 const BUSY = expect.stringMatching(/^-BUSY Redis is busy running a script/);
-const LIBRARY = "#!lua name=l\nredis.register_function('spin', function() while true do end end)";
+const LIBRARY = `#!lua name=l\nredis.register_function('spin', function() ${luaWhile("true")} end)`;
 
 for (const [kind, request] of [
-  ["SCRIPT", ["EVAL", "while true do end", 0]],
+  ["SCRIPT", ["EVAL", luaWhile("true"), 0]],
   ["FUNCTION", ["FCALL", "spin", 0]],
 ] as const)
   scenario(`an endless ${kind} gives other clients BUSY until ${kind} KILL`, async (sim) => {
@@ -89,4 +89,34 @@ for (const [kind, request] of [
     expect(await operator.call(kind, "KILL")).toBe("OK");
     expect(await called).toEqual([1, expect.stringContaining("Script killed by user"), 2, "2"]);
     expect(await queued.call("INCR", "n")).toBe(3);
+  });
+
+const SLOW_INCREMENT = ["EVAL", `local n = redis.call('INCR', 'n') ${luaSpin(400)} return n`, 0];
+
+const DURING_SCRIPT: Record<string, (sim: Simulation, bed: Bed) => Promise<unknown>> = {
+  "a move": (sim, { other, owner }) => migrateSlot(sim, owner, other, SLOT),
+  "a planned failover": async (sim, { replica }) => {
+    await replica.must("CLUSTER", "FAILOVER");
+    await untilPromoted(sim, replica);
+  },
+  "a reload": (_sim, { proxy }) => proxy.configure({ server_connections: 2, timeout: 5000 }),
+  "a stall of the replica": async (sim, { replica }) => {
+    replica.process!.isPaused = true;
+    await sim.sleep(200);
+    replica.process!.isPaused = false;
+  },
+};
+
+for (const [event, begin] of Object.entries(DURING_SCRIPT))
+  scenario(`acknowledged writes around a slow script run once during ${event}`, async (sim) => {
+    const bed = await startBoth(sim, {}, 2, { "busy-reply-threshold": "50", "cluster-write-acks": "1" });
+    const [caller, queued] = [await bed.proxy.connect(2), await bed.proxy.connect(2)];
+    await sim.until("a replica acknowledges", async () => (await queued.call("SET", "n", 0)) === "OK");
+    const during = begin(sim, bed);
+    const called = caller.pipeline([["INCR", "n"], SLOW_INCREMENT, ["INCR", "n"]]);
+    await sim.sleep(20);
+    const reply = await queued.call("INCR", "m");
+    expect(await called).toEqual([1, 2, 3]);
+    await during;
+    expect(await run(queued, "GET n, GET m")).toEqual(["3", reply === 1 ? "1" : null]);
   });
