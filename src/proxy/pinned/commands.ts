@@ -2,6 +2,7 @@
 // client's connection, administers a node or crosses shards.
 import type { Row } from "../../commands/table.ts";
 import type { Args } from "../../engine/args.ts";
+import { byteText } from "../../resp/byte-text.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import { SYNTAX } from "../../resp/errors.ts";
 import type { Writer } from "../connection/client-commands.ts";
@@ -155,14 +156,17 @@ const setNoTouch: Writer = (client, args, reply) => {
  */
 const BESIDE_SCRIPTS: PinnedRoute = {
   plan: PLAIN_COMMANDS.read,
-  handle({ client, database: { listedOwner: node }, queue }) {
+  handle({ client, database: { listedOwner: node }, owner, queue }) {
     const request = client.request();
     const pendingReply = client.reserveAwaitedReply();
     const link = node.openDedicatedLink({ ...client.profile, database: 0 });
     const receiver = new ReplyCollector((reply, failure) => {
       node.closeDedicatedLink(link);
-      if (failure === undefined) deliverReply(pendingReply, reply);
-      else queue.submitOwn(request, pendingReply);
+      if (failure !== undefined) return queue.submitOwn(request, pendingReply);
+      if (byteText(reply) !== "+OK\r\n") return deliverReply(pendingReply, reply);
+      // The killed script's error arrives on another link. Until then, the client's next request would get BUSY.
+      const copy = reply.slice();
+      owner.whenNotBusy(() => deliverReply(pendingReply, copy));
     });
     link.send(receiver, request);
   },

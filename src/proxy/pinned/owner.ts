@@ -154,6 +154,12 @@ export class Owner implements PushListener {
     return this.#slowScripts?.busy;
   }
 
+  /** Runs `run` as soon as no slow script occupies the shared link. */
+  whenNotBusy(run: () => void): void {
+    if (this.#slowScripts === undefined) run();
+    else this.#slowScripts.whenIdle(run);
+  }
+
   /** Returns an open link, or undefined if the request needs `prepare` first. */
   linkFor(needsOwnLink: boolean): ShardLink | undefined {
     const own = this.#own;

@@ -12,12 +12,19 @@ const PUSH = ">".charCodeAt(0);
 export class SlowScripts implements PushListener {
   /** The owner's BUSY error. Defined from the push until the end of the script's reply. */
   busy: ReplyError | undefined;
+  readonly #onEnd: (() => void)[] = [];
 
   private constructor(private readonly link: ShardLink) {}
 
   /** @param link a shared link */
   static on(link: ShardLink): SlowScripts {
     return link.pushes instanceof SlowScripts ? link.pushes : (link.pushes = new SlowScripts(link));
+  }
+
+  /** Runs `run` now, or when the reply of the slow script has arrived. */
+  whenIdle(run: () => void): void {
+    if (this.busy === undefined) run();
+    else this.#onEnd.push(run);
   }
 
   mayBePush(type: number): boolean {
@@ -38,14 +45,20 @@ export class SlowScripts implements PushListener {
         script!.take(bytes, from, to, isLast);
         // The rest of the caller's own pipeline runs after the script.
         if (isLast) ofCaller.forEach(reject);
+        if (isLast) this.#notifyEnd();
       },
       fail: (error) => {
         this.busy = undefined;
         script!.fail(error);
+        this.#notifyEnd();
       },
     });
     for (const receiver of later) if (!ofCaller.has(receiver)) reject(receiver);
     return true;
+  }
+
+  #notifyEnd(): void {
+    for (const run of this.#onEnd.splice(0)) run();
   }
 
   #reconnect(): void {
