@@ -22,6 +22,7 @@ import { hasWriteAcks, isRollingRestart, profileOf } from "./profiles.ts";
 import { ProxyLoad } from "./proxy/load.ts";
 import { checkSearches } from "./search/checker.ts";
 import { Indexes } from "./search/indexes.ts";
+import { PinnedIndexes } from "./search/pinned-indexes.ts";
 import { Searchers } from "./search/searchers.ts";
 import { Survivors } from "./survivors.ts";
 import { SyncMonitor } from "./sync-monitor.ts";
@@ -45,13 +46,15 @@ async function runCluster(sim: Simulation, counts: Counts): Promise<void> {
   sim.note(`* profile ${JSON.stringify(profile)}`);
   const cluster = await Cluster.start(sim, profile);
   const histories = chooseHistories(sim, profile.pinsDatabases);
-  // An index covers only database 0, so no search may show a document of a pinned database.
+  // The clients search database 0, so no search may show a document of a pinned database.
   const searched = histories.filter(({ isPinned }) => !isPinned);
   const pace = new Pace(sim);
   const losses = new Losses(cluster, profile.guarantee, histories);
   const workload = new Workload(cluster, histories, profile.fillsMemory, profile.keyType, pace);
   const indexes = new Indexes(cluster, profile, losses);
   await indexes.createPermanent();
+  const pinnedIndexes = new PinnedIndexes(cluster, histories);
+  await pinnedIndexes.create(indexes);
   await workload.addInitialDocuments();
   const monitor = new SyncMonitor(cluster);
   const judges = new Judges(cluster);
@@ -128,6 +131,7 @@ async function runCluster(sim: Simulation, counts: Counts): Promise<void> {
   );
   await untilSolved(sim, RECOVERY_MS, () => indexes.agreementProblem());
   await untilSolved(sim, RECOVERY_MS, () => searchers.finalProblem(indexes.names));
+  await untilSolved(sim, RECOVERY_MS, () => pinnedIndexes.problem());
 
   const problems = checkSearches(searchers.searches, searched);
   problems.unshift(...judges.problems());

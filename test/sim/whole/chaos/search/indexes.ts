@@ -55,7 +55,7 @@ export class Indexes {
   /** Resolves when all nodes have the index. The cluster must be healthy. */
   async createPermanent(): Promise<void> {
     const { cluster } = this;
-    await cluster.retry(cluster.sim.random.pick(cluster.servers), ...this.#creation(PERMANENT));
+    await cluster.retry(cluster.sim.random.pick(cluster.servers), ...this.creation(PERMANENT));
     await untilSolved(cluster.sim, 10_000, () => this.agreementProblem());
   }
 
@@ -65,7 +65,7 @@ export class Indexes {
     for (let creates = true; !pace.isOver; await pace.sleep(sim.random.below(2000))) {
       const server = sim.random.pick(this.cluster.servers);
       if (!server.isRunning) continue;
-      const reply = await server.call(...(creates ? this.#creation(TRANSIENT) : ["FT.DROPINDEX", TRANSIENT]));
+      const reply = await server.call(...(creates ? this.creation(TRANSIENT) : ["FT.DROPINDEX", TRANSIENT]));
       sim.note(`* ${creates ? "FT.CREATE" : "FT.DROPINDEX"} on ${server.name}: ${reply}`);
       if (this.#recordChange(creates, String(reply))) creates = !creates;
     }
@@ -89,7 +89,7 @@ export class Indexes {
   }
 
   /** The name of the last field, the mark, identifies the request. */
-  #creation(name: string): Argument[] {
+  creation(name: string): Argument[] {
     const { keyType } = this.options;
     const field = (alias: string): string[] => [keyType === "HASH" ? alias : `$.${alias}`, "AS", alias];
     const algorithm = this.cluster.sim.random.pick(["FLAT", "HNSW"]);
