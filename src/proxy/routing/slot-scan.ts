@@ -131,12 +131,14 @@ export interface OwnSlots {
   /** The `host:port` of the target node for each slot in the MIGRATING state. */
   readonly migrating: ReadonlyMap<number, string>;
   readonly importing: ReadonlySet<number>;
+  readonly configEpoch: number;
 }
 
 export function readOwnSlots(text: string): OwnSlots {
   const lines = text.split("\n").map((line) => line.split(" "));
   const addresses = new Map(lines.map(([id = "", place = ""]) => [id, place.replace(/[@,].*$/, "")]));
-  const own = lines.find(([, , flags]) => flags?.split(",").includes("myself"))?.slice(8) ?? [];
+  const myself = lines.find(([, , flags]) => flags?.split(",").includes("myself")) ?? [];
+  const own = myself.slice(8);
   const served = new Set<number>();
   const migrating = new Map<number, string>();
   for (const word of own) {
@@ -149,5 +151,11 @@ export function readOwnSlots(text: string): OwnSlots {
   const importing = new Set(
     own.filter((word) => word.includes("-<-")).map((word) => parseInt(word.slice(1))),
   );
-  return { served, migrating, importing };
+  return { served, migrating, importing, configEpoch: Number(myself[6] ?? 0) };
 }
+
+/** True if the node had all its keys of the slot between two reads. A new epoch may mean that the slot left and returned. */
+export const hasKeptSlot = (before: OwnSlots, after: OwnSlots, slot: number): boolean =>
+  after.served.has(slot) &&
+  after.migrating.get(slot) === before.migrating.get(slot) &&
+  after.configEpoch === before.configEpoch;

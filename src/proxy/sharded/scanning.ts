@@ -17,6 +17,7 @@ import { ShardOrder } from "../routing/shard-scan.ts";
 import {
   cursorAfter,
   cursorOf,
+  hasKeptSlot,
   hasMoved,
   type OwnSlots,
   readOwnSlots,
@@ -164,8 +165,9 @@ async function movedKeys(
   // An unclaimed slot may have moved to a master that is still unknown. The next SCAN call will know it.
   if (owners.some(isLost) && (await waitForTopologyChange(set))) return { keys: [], next: cursorOf(stop) };
   const keys: string[] = [];
+  const listed = new Map<number, MasterSlots>();
   let slot = stop.slot;
-  for (let queriedCount = 0; slot < SLOT_COUNT && keys.length < count && queriedCount < MAX_SLOTS_PER_STEP;) {
+  while (slot < SLOT_COUNT && keys.length < count && listed.size < MAX_SLOTS_PER_STEP) {
     const listings: Promise<readonly string[]>[] = [];
     for (; slot < SLOT_COUNT && listings.length < SLOT_BATCH_SIZE; slot++) {
       const owner = owners[slot];
@@ -176,11 +178,24 @@ async function movedKeys(
         continue;
       const target = to === undefined ? undefined : redirects?.followRedirect(`ASK ${slot} ${to}`)?.shard;
       listings.push(keysOf(slot, [shard, target]));
+      listed.set(slot, owner);
     }
-    queriedCount += listings.length;
     for (const key of (await Promise.all(listings)).flat()) keys.push(key);
   }
+  slot = (await firstDepartedSlot(set, listed)) ?? slot;
   return { keys, next: slot === SLOT_COUNT ? 0n : cursorOf({ ...stop, slot }) };
+}
+
+/** A node lists no keys of a slot that has just left it, so the next call must list that slot again. */
+async function firstDepartedSlot(
+  set: ShardSet,
+  listed: ReadonlyMap<number, MasterSlots>,
+): Promise<number | undefined> {
+  const masters = await Promise.all(
+    [...new Set(listed.values())].map(({ shard }) => fetchMasterSlots(set, shard)),
+  );
+  const current = new Map(masters.map(({ shard, local }) => [shard, local]));
+  return [...listed].find(([slot, { shard, local }]) => !hasKeptSlot(local, current.get(shard)!, slot))?.[0];
 }
 
 /** Returns true if the slot map changes in time. It may never change, because a slot can be unassigned. */

@@ -98,6 +98,33 @@ scenario("SCAN continues on an older proxy after one call on a proxy that has ju
   expect(missed).toEqual([]);
 });
 
+for (const returns of [false, true])
+  scenario(
+    `SCAN lists a slot that ${returns ? "leaves and returns" : "moves"} during one call`,
+    async (sim) => {
+      const { proxy, owner: target, other: source } = await startBoth(sim);
+      const client = await proxy.connect();
+      await client.must("MSET", ...NAMES.flatMap((name) => [name, 1]));
+      const slot = slotOf(KEY);
+      const route = sim.network.route(proxy.host, source.host);
+      // A young proxy lists all slots, 16 per round trip. This call reaches the slot in its second batch.
+      const first = (await client.must("SCAN", 0)) as [string];
+      const start = String((BigInt(first[0]) & ~16_383n) | BigInt(slot - 20));
+      const missed = await missedBy(async (cursor) => {
+        if (cursor !== "0") return client.must("SCAN", cursor);
+        route.extraDelayMs = 400;
+        const reply = client.must("SCAN", start, "COUNT", 1);
+        await sim.sleep(500);
+        await migrateSlot(sim, source, target, slot);
+        await sim.sleep(800);
+        if (returns) await migrateSlot(sim, target, source, slot);
+        route.extraDelayMs = 0;
+        return reply;
+      });
+      expect(missed).toEqual([]);
+    },
+  );
+
 for (const restarted of ["shards", "proxy"])
   scenario(`SCAN on independent shards continues after a restart of the ${restarted}`, async (sim) => {
     const shards = [await startStandalone(sim, 1, DURABLE), await startStandalone(sim, 2, DURABLE)];
