@@ -399,6 +399,9 @@ export class NodeSlotMigrations implements SlotMigrations {
 
   /** Answers OUTCOME. Slots that were not taken yet never will be. Throws if a third node owns them. */
   #outcome(source: string, slots: readonly number[]): string {
+    // The previous node at this address may have taken the slots, and may return with its files.
+    if (this.#cluster.state.addressCheck !== undefined)
+      throw new ReplyError("ERR this node is new, and is not the target of the migration");
     this.#abortImports(slots, { type: "outcomeRequested" });
     const outcome = outcomeOf(this.#cluster.state, slots, source);
     if (outcome === undefined) throw new ReplyError("ERR the slots are a third node's");

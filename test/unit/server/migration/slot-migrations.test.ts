@@ -30,6 +30,15 @@ test("overlapping slot ranges are rejected before they are expanded", () => {
   expect(ask(...Array.from({ length: 100_000 }, (_, i) => (i % 2) * 16383))).toBe(`-${BAD_SLOT.message}\r\n`);
 });
 
+test("a new node at the address of a target does not deny a transfer", () => {
+  const node = bareNode(scope, { "cluster-enabled": "yes" });
+  node.cluster!.start(false);
+  Object.assign(node.cluster!.state, { addressCheck: { phase: "conflict" } });
+  expect(new Peer(node).ask("CLUSTER", "SYNCSLOTS", "OUTCOME", ID, ID, 0, 10)).toStartWith(
+    "-ERR this node is new",
+  );
+});
+
 test("keys left by an aborted import are deleted before the node serves their slot", () => {
   const node = bareNode(scope, { "cluster-enabled": "yes" });
   node.cluster!.start(false);
