@@ -154,7 +154,7 @@ async function movedKeys(
   count: number,
 ): Promise<Moved> {
   if (!set.isLocated) await set.redirects?.syncMasters(); // the seeds may be only some of the masters
-  const { shards, redirects } = set;
+  const { shards, redirects, revision } = set;
   // The pool's user lists the keys, so a client with its own login must first prove that it may scan.
   if (profile.login !== undefined) await queryOn(shards[0]!.link(profile, 0), ["SCAN", 0, "COUNT", 1]);
   const masters = await Promise.all(shards.map((shard) => fetchMasterSlots(set, shard)));
@@ -163,7 +163,8 @@ async function movedKeys(
   const isLost = (_: unknown, slot: number): boolean =>
     slot >= stop.slot && owners[slot] === undefined && slots.masterOf(slot) !== undefined;
   // An unclaimed slot may have moved to a master that is still unknown. The next SCAN call will know it.
-  if (owners.some(isLost) && (await waitForTopologyChange(set))) return { keys: [], next: cursorOf(stop) };
+  if (owners.some(isLost) && (set.revision !== revision || (await waitForTopologyChange(set))))
+    return { keys: [], next: cursorOf(stop) };
   const keys: string[] = [];
   const listed = new Map<number, MasterSlots>();
   let slot = stop.slot;
