@@ -80,7 +80,12 @@ async function isAnonymousReplica({ entry, isCluster, shards }: Deployment): Pro
   return fieldsOf(hello).get("role") === "replica";
 }
 
-async function identityOf({ nodeId, address }: CopiedShard, link: CommandLink): Promise<Identity> {
+async function identityOf(
+  { nodeId, address, proxyRemedy }: CopiedShard,
+  link: CommandLink,
+): Promise<Identity> {
+  // On a pinned database, a proxy reports the IDs of the owner, which has other databases too.
+  if (proxyRemedy !== undefined) return { link, names: [address], hasRunId: false };
   const runId = (await readOptionalInfo(link, "server")).get("run_id");
   const replId = (await readOptionalInfo(link, "replication")).get("master_replid");
   // A proxy or a managed server may report a placeholder.

@@ -342,3 +342,22 @@ test("an import keeps the database numbers of a proxy whose clients start in dat
   await runImport(single, cluster, { target: proxy });
   expect(await differences(single, cluster)).toEqual([]);
 });
+
+test("an import between two proxies tells the pinned databases of one owner apart", async () => {
+  const confinedTo = async (database: number) => {
+    const { port } = await startInProcessProxy(scope, {
+      cluster: [`127.0.0.1:${cluster.target.port}`],
+      redis_db: database,
+      users: { default: "on nopass ~* &* +@all -select" },
+    });
+    return { host: "127.0.0.1", port };
+  };
+  const [source, same, neighbour] = [await confinedTo(1), await confinedTo(1), await confinedTo(4)];
+  await cluster.clientOf(1).must("RPUSH", "list", 1, 2);
+  await expect(runImport(cluster, cluster, { source, target: same, replaces: true })).rejects.toThrow(
+    /the same (server|data)/,
+  );
+  await runImport(cluster, cluster, { source, target: neighbour });
+  for (const database of [1, 4])
+    expect(await cluster.clientOf(database).must("LRANGE", "list", 0, -1)).toEqual(["1", "2"]);
+});
