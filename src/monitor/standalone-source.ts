@@ -37,6 +37,9 @@ export class StandaloneSource implements Source<StandaloneReport> {
     const id = addressText(address);
     const maybeSolo = info.get("redis_mode") === "cluster" && this.seeds.map(addressText).includes(id);
     const isSolo = maybeSolo && isUnjoined(await viewOf(link));
+    const replicas = replicasIn(info);
+    // On a pinned database, a proxy lists the owner's replicas, which are nodes of a cluster.
+    const isProxy = replicas.length > 0 && (await readInfo(link, "shards")).has("shard0");
     return {
       id,
       address,
@@ -46,7 +49,7 @@ export class StandaloneSource implements Source<StandaloneReport> {
       master: info.has("master_host")
         ? { host: info.get("master_host")!, port: Number(info.get("master_port")) }
         : undefined,
-      replicas: replicasIn(info),
+      replicas: isProxy ? [] : replicas,
     };
   }
 

@@ -1,6 +1,8 @@
 // A pinned database through the proxy: one server, also across moves and failovers.
 import { beforeAll, beforeEach, describe, expect, test } from "bun:test";
+import { CommandLink, withLink } from "../../../src/client/command-link.ts";
 import { pinnedSlotOf } from "../../../src/engine/pinned-slots.ts";
+import { StandaloneSource } from "../../../src/monitor/standalone-source.ts";
 import { ROLE_CHANGED } from "../../../src/resp/errors.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
@@ -69,6 +71,17 @@ describe("with running masters", () => {
     expect(await client.ask("DBSIZE")).toBe(0);
     await client.ok("SELECT", 0);
     expect(await errorOf(client, "MSETNX a 1 b 2")).toContain("CROSSSLOT");
+  });
+
+  test("the dashboard does not take the owner's replicas for replicas of the proxy", async () => {
+    const seeds = [`127.0.0.1:${db.owner.port}`];
+    const { port } = await startInProcessProxy(scope, { cluster: seeds, redis_db: 1 });
+    const address = { host: "127.0.0.1", port };
+    await eventually(async () => (await client.text("INFO", "replication")).includes("slave0:"));
+    const report = await withLink(CommandLink.open(address, TIMEOUT_MS, TIMEOUT_MS), (link) =>
+      new StandaloneSource([address]).query(link, address),
+    );
+    expect(report.replicas).toEqual([]);
   });
 
   test("a user's rules apply", async () => {
