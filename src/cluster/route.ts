@@ -13,7 +13,7 @@ import type { ClusterState } from "./state.ts";
 /** The part of the cluster state that routing reads. */
 export interface RoutingState extends Pick<
   ClusterState,
-  "solo" | "ok" | "isCurrent" | "options" | "myself" | "nodes"
+  "solo" | "ok" | "isCurrent" | "options" | "myself" | "nodes" | "recovery"
 > {
   readonly slots: Pick<ClusterState["slots"], "owner" | "migrating" | "importing"> & {
     readonly leaving: { has(slot: number): boolean };
@@ -31,6 +31,7 @@ export function copyRoutingState({
   options,
   myself,
   nodes,
+  recovery,
   slots,
 }: RoutingState): RoutingState {
   const owners = Array.from({ length: SLOT_COUNT }, (_, slot) => slots.owner(slot));
@@ -43,6 +44,7 @@ export function copyRoutingState({
     options,
     myself,
     nodes,
+    recovery,
     slots: { owner: (slot) => owners[slot], migrating, importing, leaving },
   };
 }

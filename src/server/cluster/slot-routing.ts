@@ -46,6 +46,10 @@ export class SlotRouting implements SlotAuthority {
     return isOnlyOwner && slots.migrating.size === 0;
   }
 
+  get isRecovering(): boolean {
+    return this.state.recovery !== undefined;
+  }
+
   snapshot(): SlotAuthority {
     return new SlotRouting(this.parts, copyRoutingState(this.state), this.serveHere.slice());
   }

@@ -6,16 +6,19 @@ import { findKeys, KeyPositions } from "../../commands/getkeys.ts";
 import type { CommandTable } from "../../commands/table.ts";
 import type { Args } from "../../engine/args.ts";
 import type { RequestArena } from "../../engine/request-memory.ts";
-import type { ReplyError } from "../../resp/errors.ts";
+import { ReplyError } from "../../resp/errors.ts";
 import type { Slice } from "../../resp/reply.ts";
 import type { ClientConnection } from "../connections/client.ts";
 import type { POSTPONE } from "../base/gates.ts";
 import type { Transaction } from "../connections/transaction.ts";
+import { coversKeyspace } from "../../commands/row.ts";
 import type { DeclaredFlags } from "./scripting/declared-flags.ts";
 import type { PinnedDatabases } from "../../engine/keyspace/pinned-databases.ts";
 
 const ARGC = STATE_ARGC >> 2;
 const SLOT = STATE_SLOT >> 2;
+
+const RECOVERING = new ReplyError("CLUSTERDOWN The master is recovering from a restart, and may lack keys");
 
 /** An error, or POSTPONE if the request must be routed again after its slot's ownership transfer. */
 export type RouteRejection = ReplyError | typeof POSTPONE;
@@ -26,6 +29,8 @@ export interface SlotAuthority {
   readonly isAlone: boolean;
   /** True if no other shard has keys of database 0. */
   readonly hasAllKeys: boolean;
+  /** True while a restarted master may lack keys that a replica has. */
+  readonly isRecovering: boolean;
   /** By slot: 1 if this node serves every client. */
   readonly serveHere: Uint8Array;
   /** True if ASKING is enough for a single-key request to be served. */
@@ -61,6 +66,8 @@ export class Router {
   readonly #usesDatabase: Uint8Array;
   /** By command id: 1 if a bound connection runs the command on its database's owner. */
   readonly #followsBinding: Uint8Array;
+  /** By command id: 1 if the command lists or counts keys that it does not name. */
+  readonly #listsKeys: Uint8Array;
   readonly #keyPositions = new KeyPositions();
 
   constructor(
@@ -77,6 +84,11 @@ export class Router {
     this.#followsBinding = Uint8Array.from(table.rows, ({ group, fullName }) =>
       group === "pubsub" || fullName === "info" ? 1 : 0,
     );
+    this.#listsKeys = Uint8Array.from(table.rows, ({ command, fullName }) =>
+      (coversKeyspace(command) && command.flags.includes("readonly")) || fullName === "cluster|getkeysinslot"
+        ? 1
+        : 0,
+    );
     this.#usesDatabase = Uint8Array.from(table.rows, ({ id, group, command }) =>
       command.usesDatabase === true || (table.hasKeys[id] === 1 && group !== "pubsub") ? 1 : 0,
     );
@@ -85,8 +97,15 @@ export class Router {
   /** True if the command needs `route`. */
   isRouted(id: number, client: ClientConnection): boolean {
     return (
-      this.hasKeys[id] === 1 || this.pinned.slotOf(client.database || client.boundDatabase) !== undefined
+      this.hasKeys[id] === 1 ||
+      this.pinned.slotOf(client.database || client.boundDatabase) !== undefined ||
+      this.#mayMissKeys(id, client)
     );
+  }
+
+  /** An operator may inspect the keys of a recovering master, but a proxy would take them for the whole shard. */
+  #mayMissKeys(id: number, client: ClientConnection): boolean {
+    return this.#listsKeys[id] === 1 && client.sharding === "slot" && this.authority?.isRecovering === true;
   }
 
   /** Returns the slot of the client's pinned database if the command uses that database or follows it. */
@@ -117,10 +136,12 @@ export class Router {
     const pinnedSlot = this.pinnedSlot(id, client);
     if (pinnedSlot !== undefined) return this.#routePinned(id, client, pinnedSlot, knownSlot);
     // Even a write such as FUNCTION LOAD would send the replicas a SELECT.
-    if (this.hasKeys[id] === 0)
+    if (this.hasKeys[id] === 0) {
+      if (this.#mayMissKeys(id, client)) return RECOVERING;
       return (this.table.flags[id]! & flagBit.write) === 0 || client.isMaster
         ? undefined
         : this.pinned.obstacle;
+    }
     const { memory } = this.requests;
     const only = this.table.soleKeyAt(id, argc);
     if (only === 0) return this.#routeMultiKey(id, client, knownSlot);

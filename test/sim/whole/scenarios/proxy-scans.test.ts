@@ -125,6 +125,21 @@ for (const returns of [false, true])
     },
   );
 
+scenario("a master that has restarted without its keys lists none for the proxy", async (sim) => {
+  const {
+    cluster,
+    proxy,
+    other: master,
+  } = await startBoth(sim, { fan_out: true }, 1, { "cluster-write-acks": 1 });
+  const client = await fill(sim, await proxy.connect());
+  for (const server of cluster.shardOf(master)) if (server !== master) server.process!.isPaused = true;
+  await killAndRestart(sim, master);
+  await sim.sleep(100);
+  expect(await master.call("DBSIZE")).toBe(0);
+  for (const request of [["DBSIZE"], ["KEYS", "*"], ["SCAN", 0]])
+    expect(await client.call(...request)).toMatch(/CLUSTERDOWN/);
+});
+
 for (const restarted of ["shards", "proxy"])
   scenario(`SCAN on independent shards continues after a restart of the ${restarted}`, async (sim) => {
     const shards = [await startStandalone(sim, 1, DURABLE), await startStandalone(sim, 2, DURABLE)];
