@@ -126,12 +126,11 @@ export class Handshake {
           if (error !== "" && !isNoPasswordError(error)) this.#onLoginRefused(error);
         },
       };
-    // Later steps may replace the name. The mark stays.
-    if (profile.isPinned !== true)
-      yield {
-        request: ["HELLO", 2, "SETNAME", shardingName(destination.sharding)],
-        onReply: (_, reply) => void (this.checksScripts = byteText(reply).includes(SHARDING_FIELD)),
-      };
+    // Later steps may replace the name. The mark stays. A script can also reach database 0 from a pinned database.
+    yield {
+      request: ["HELLO", 2, "SETNAME", shardingName(destination.sharding)],
+      onReply: (_, reply) => void (this.checksScripts = byteText(reply).includes(SHARDING_FIELD)),
+    };
     const { identity } = destination;
     if (identity === undefined) return;
     yield {

@@ -45,15 +45,17 @@ export class PartialCalls {
     if (this.#patternsOf(row).every(isConfined)) return undefined;
     const name = row.fullName.toUpperCase();
     const remedy = isSort(row) ? "give its patterns the hash tag of its key" : "send it outside the script";
-    const alternative = sharding === "slot" ? "use a pinned database, " : "";
+    const alternative =
+      sharding === "slot" && row.command.usesDatabase === true ? "use a pinned database, " : "";
     return `ERR a script runs on one shard, so its ${name} would miss the others: ${remedy}, ${alternative}or set 'refuse-partial no' on the nodes`;
   }
 
-  /** In a cluster, SORT and the search commands refuse partial answers themselves. */
+  /** In a cluster, SORT, SWAPDB and the search commands refuse partial answers themselves. */
   #isWholeInCluster(client: ClientConnection, { id, command }: Row): boolean {
     const { router } = this.parts;
     const isPinned = router.pinnedSlot(id, client) !== undefined;
-    return !coversKeyspace(command) || isPinned || router.authority?.hasAllKeys !== false;
+    const checksItself = !coversKeyspace(command) || command.name === "swapdb";
+    return checksItself || isPinned || router.authority?.hasAllKeys !== false;
   }
 
   /** Returns the argument index of each pattern that selects keys. Undefined stands for all keys. */
