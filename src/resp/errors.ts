@@ -455,6 +455,9 @@ export const NOT_ADDRESS = fixed(
 
 // Requests that are rejected because of the state of the node or the kind of client.
 export const READ_ONLY_REPLICA = fixed("READONLY You can't write against a read only replica.");
+export const SLOTS_KEEP_MOVING = fixed(
+  "TRYAGAIN Slots keep changing their owner, so the command may not have covered every key exactly once",
+);
 export const FAILOVER_FOR_SCRIPT = fixed("TRYAGAIN A failover is in progress");
 export const NO_REPLICAS = fixed("NOREPLICAS Not enough good replicas to write.");
 export const MASTER_DOWN = fixed(

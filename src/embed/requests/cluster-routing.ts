@@ -12,13 +12,9 @@ import { encodeRequest } from "../../resp/encode.ts";
 import type { CommandReply } from "../api.ts";
 import type { EmbeddedNode } from "../nodes/node.ts";
 import { masterOfSlot, slotOfKey } from "../placement.ts";
-import { runsOnSeveralNodes, runWithoutKeys, scanAll } from "./fan-out.ts";
+import { MAX_ATTEMPTS, RETRY_MS, runsOnSeveralNodes, runWithoutKeys, scanAll } from "./fan-out.ts";
 import { decodeReply, mergeReplies } from "./reply.ts";
 import type { Request } from "./request.ts";
-
-/** A request is retried for about 3 seconds while its slot is changing its owner. */
-const MAX_ATTEMPTS = 300;
-const RETRY_MS = 10;
 
 const isTransient = (reply: Uint8Array): boolean =>
   isError(reply) && /^(MOVED|ASK|TRYAGAIN|CLUSTERDOWN|LOADING) /.test(errorText(reply));

@@ -1,16 +1,22 @@
 // Runs a request without keys on a cluster. The command's tips decide whether it runs on all nodes, on all masters
 // or on one master.
-import { slotRanges } from "../../cluster/bus/slot-bitmap.ts";
+import { bitmapsEqual, countSlots, emptyBitmap, slotRanges, unionOf } from "../../cluster/bus/slot-bitmap.ts";
 import { isReplica } from "../../cluster/node.ts";
+import { coversKeyspace } from "../../commands/row.ts";
 import type { Row } from "../../commands/table.ts";
+import { pause } from "../../io/clock.ts";
 import { type FanOut, fanOutOf } from "../../proxy/routing/tips.ts";
 import { encodeRequest } from "../../resp/encode.ts";
-import { INVALID_CURSOR } from "../../resp/errors.ts";
+import { INVALID_CURSOR, SLOTS_KEEP_MOVING } from "../../resp/errors.ts";
 import type { CommandReply } from "../api.ts";
 import type { EmbeddedNode } from "../nodes/node.ts";
 import { masterOfSlot } from "../placement.ts";
 import { decodeReply, mergeReplies } from "./reply.ts";
 import type { Request } from "./request.ts";
+
+/** A request is retried for about 3 seconds while a slot is changing its owner. */
+export const MAX_ATTEMPTS = 300;
+export const RETRY_MS = 10;
 
 /** How the replies are merged. "found" is the first reply that is not null. */
 type Combination = NonNullable<FanOut["merge"]> | "found";
@@ -30,6 +36,30 @@ export async function runWithoutKeys(
   request: Request,
   nodes: readonly EmbeddedNode[],
 ): Promise<CommandReply> {
+  if (request.row === undefined || !coversKeyspace(request.row.command)) return await runOnce(request, nodes);
+  for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
+    const isCurrent = takeCensus(shardMastersOf(nodes));
+    const reply = isCurrent && (await runOnce(request, nodes));
+    if (isCurrent?.()) return reply!;
+    request.listener.onRetry();
+    await pause(RETRY_MS);
+  }
+  throw SLOTS_KEEP_MOVING;
+}
+
+/**
+ * Returns a function that is true while no master's slots have changed. Returns undefined if two masters claim a
+ * slot: the source of a migration still has the keys when the target takes over.
+ */
+function takeCensus(masters: readonly EmbeddedNode[]): (() => boolean) | undefined {
+  const selves = masters.filter(({ isRunning }) => isRunning).map(({ cluster }) => cluster.state.myself);
+  const claims = selves.map(({ slots }) => slots.slice());
+  const claimCount = selves.reduce((sum, { slotCount }) => sum + slotCount, 0);
+  if (claimCount > countSlots(claims.reduce(unionOf, emptyBitmap()))) return undefined;
+  return () => selves.every(({ slots }, i) => bitmapsEqual(slots, claims[i]!));
+}
+
+async function runOnce(request: Request, nodes: readonly EmbeddedNode[]): Promise<CommandReply> {
   if (request.row?.fullName === "scan") return await scanAll(request, shardMastersOf(nodes));
   const plan = request.row && planOf(request.row);
   if (plan === undefined) return decodeReply(await request.runOn(anyMasterOf(nodes)));

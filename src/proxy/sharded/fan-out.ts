@@ -1,20 +1,27 @@
 // Sends a request to several shards, split by key or whole, and merges their replies.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
+import { coversKeyspace } from "../../commands/row.ts";
 import type { Row } from "../../commands/table.ts";
+import { monotonicMs, pause } from "../../io/clock.ts";
 import { joinBytes } from "../../resp/copies.ts";
-import { ReplyError } from "../../resp/errors.ts";
+import { ReplyError, SLOTS_KEEP_MOVING } from "../../resp/errors.ts";
 import type { PendingReply } from "../connection/reply-queue.ts";
 import { releaseBuffer } from "../routing/buffer-pool.ts";
 import { keyRunOf } from "../routing/key-run.ts";
 import { type Merge, Merger } from "../routing/merge.ts";
 import { type Parts, writeParts } from "../routing/split.ts";
-import { errorBytes, type ReplyReceiver } from "../upstream/reply-collector.ts";
+import { errorBytes, isError, ReplyCollector, type ReplyReceiver } from "../upstream/reply-collector.ts";
+import { takeCensus } from "./census.ts";
 import type { ShardRouter } from "./router.ts";
+import { replyWith } from "./scanning.ts";
 
 /** Spreads consecutive clients evenly over the slots: the golden section of their number. */
 const SLOT_STRIDE = 10_125;
 /** The `Parts` of a request that is not split. */
 const NO_KEYS: Parts = { ofKey: [], keyCounts: [] };
+/** A command for all keys is repeated for this long while slots are changing their owner. */
+const REPEAT_FOR_MS = 3000;
+const REPEAT_DELAY_MS = 20;
 
 /** Splits the current multi-key request by partition, and sends each part to its shard. */
 export function split(router: ShardRouter, id: number, merge: Merge): void {
@@ -57,7 +64,39 @@ export function sendIfAllowed(router: ShardRouter, row: Row, merge: Merge): void
     throw new ReplyError(
       `ERR '${row.fullName}' runs on all shards: set 'fan_out: yes' in the proxy configuration to allow it`,
     );
-  sendToAllShards(router, row, merge);
+  const { client, set } = router;
+  if (set.redirects === undefined || !set.settings.refusesPartial || !coversKeyspace(row.command))
+    return sendToAllShards(router, row, merge);
+  const request = client.request();
+  const pendingReply = client.reserveAwaitedReply();
+  replyWith(pendingReply, coverCluster(router, request, merge, pendingReply));
+}
+
+/** Repeats a request until the masters have covered each key exactly once. Rejects with a ReplyError. */
+async function coverCluster(
+  router: ShardRouter,
+  request: Uint8Array,
+  merge: Merge,
+  { queue }: PendingReply,
+): Promise<Uint8Array> {
+  const { client, set } = router;
+  const endMs = monotonicMs() + REPEAT_FOR_MS;
+  // A slow command also gets a second attempt.
+  for (let attempt = 0; attempt < 2 || monotonicMs() < endMs; attempt++) {
+    const census = await takeCensus(set);
+    if (client.isDisconnected) break;
+    if (census !== undefined) {
+      const links = census.shards.map((shard) => router.sharedLinkTo(shard));
+      const reply = await new Promise<Uint8Array>((resolve) => {
+        const receiver = Object.assign(new ReplyCollector(resolve), { queue });
+        const fanOut = new FanOutReply(receiver, merge, links.length, NO_KEYS);
+        for (const [part, link] of links.entries()) link.send(fanOut.part(part), request);
+      });
+      if (isError(reply) || (await census.isCurrent())) return reply;
+    }
+    await pause(REPEAT_DELAY_MS);
+  }
+  throw SLOTS_KEEP_MOVING;
 }
 
 /** Sends a request that concerns the keys of all shards to a node that can answer for them, or throws a ReplyError. */
@@ -96,7 +135,7 @@ class FanOutReply {
   #bufferedBytes = 0;
 
   constructor(
-    private readonly pendingReply: PendingReply,
+    private readonly pendingReply: ReplyReceiver & Pick<PendingReply, "queue">,
     private readonly merge: Merge,
     private count: number,
     private readonly keys: Parts,

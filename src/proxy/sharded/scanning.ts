@@ -101,7 +101,7 @@ function step(
 }
 
 /** @param reply may reject with a ReplyError */
-function replyWith(pendingReply: PendingReply, reply: Promise<Uint8Array>): void {
+export function replyWith(pendingReply: PendingReply, reply: Promise<Uint8Array>): void {
   void reply.then(
     (bytes) => deliverReply(pendingReply, bytes),
     (error: unknown) => {
@@ -253,7 +253,7 @@ async function filterByType(
   return keys.filter((_, i) => types[i]!.toLowerCase() === type);
 }
 
-const query = (shard: ProxyShard, ...request: readonly Part[]): Promise<Uint8Array> =>
+export const query = (shard: ProxyShard, ...request: readonly Part[]): Promise<Uint8Array> =>
   queryOn(shard.link(DEFAULT_PROFILE, 0), request);
 
 /** Rejects with a ReplyError on an error reply. */

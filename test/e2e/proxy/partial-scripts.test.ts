@@ -27,7 +27,12 @@ async function connect(port: number): Promise<Client> {
 
 beforeAll(async () => {
   const users = { narrow: "on >secret ~* +eval +keys" };
-  cluster = await startCluster({ masters: 3, replicas: 0, users });
+  cluster = await startCluster({
+    masters: 3,
+    replicas: 0,
+    users,
+    config: { "cluster-pinned-databases": "yes" },
+  });
   scope.defer(() => cluster.stop());
   await cluster.command("MSET", ...[...KEYS, "{a}1"].flatMap((key) => [key, 1]));
   await cluster.command("FUNCTION", "LOAD", LIBRARY);
@@ -96,6 +101,41 @@ test("a script is refused inside MULTI, with and without WATCH", async () => {
     await client.mustAll([first, ["MULTI"], ["EVAL", COUNT, 1, "a"], ["GET", "{a}1"]]);
     expect(await client.ask("EXEC")).toEqual([expect.stringMatching(REFUSAL), "1"]);
   }
+});
+
+test("a script on a pinned database is refused only if it needs the other shards", async () => {
+  const client = await connect((await cluster.proxy()).port);
+  await client.mustAll([
+    ["SELECT", 1],
+    ["SET", "own", 1],
+  ]);
+  const pinned: Ask = (name, ...args) => cluster.commandIn(1, name, ...args).catch(String);
+  for (const ask of [pinned, client.ask.bind(client)]) {
+    expect(await ask("EVAL", CALL, 0, "FLUSHALL")).toMatch(REFUSAL);
+    expect(await ask("EVAL", `redis.call('SELECT', 0) ${COUNT}`, 0)).toMatch(REFUSAL);
+    expect(await ask("EVAL", CALL, 0, "SWAPDB", 1, 1)).toBe("OK");
+    expect(await ask("EVAL", COUNT, 0)).toBe(1);
+  }
+  await client.ok("MULTI");
+  expect(await client.ask("SELECT", 0)).toMatch(/ERR/);
+});
+
+test("command() counts each key once while a slot changes its owner", async () => {
+  await using pair = await startCluster({ masters: 2, replicas: 0 });
+  await pair.command("SET", "b", 1);
+  const [source, target] = pair.nodes;
+  pair.delay(target!, source!, 50);
+  const move = { isDone: false };
+  const moved = pair
+    .reshard({ slots: [{ start: 3300, end: 3300 }], to: target! })
+    .finally(() => (move.isDone = true));
+  const counts = new Set<unknown>();
+  while (!move.isDone) {
+    counts.add(await pair.command("DBSIZE"));
+    await new Promise(setImmediate);
+  }
+  await moved;
+  expect([...counts]).toEqual([1]);
 });
 
 test("the node checks the scripts of a user that may not run CLIENT", async () => {

@@ -1,0 +1,65 @@
+// Checks that a command for all keys of a cluster, such as KEYS or FLUSHALL, covers each key exactly once. The masters
+// answer at different times, so each reports its own slots before and after the command.
+import { SLOT_COUNT } from "../../../assembly/abi.ts";
+import { ReplyError } from "../../resp/errors.ts";
+import { readReply } from "../../resp/reply-reader.ts";
+import { hasKeptSlot, type OwnSlots, readOwnSlots } from "../routing/slot-scan.ts";
+import type { ShardSet } from "../upstream/shard-set.ts";
+import type { ProxyShard } from "../upstream/shard.ts";
+import { query } from "./scanning.ts";
+
+const DENIED = /^(NOPERM|NOAUTH|ERR unknown)/;
+
+interface Report extends OwnSlots {
+  /** The number of keys in the slots that migrate key by key. Those slots get no new keys on this master. */
+  readonly leavingCount: number;
+}
+
+export interface Census {
+  /** The masters, and the targets of their key-by-key migrations, which may own no slot yet. */
+  readonly shards: readonly ProxyShard[];
+  /** Resolves with true if no slot or key has left a master since the census. */
+  isCurrent(): Promise<boolean>;
+}
+
+async function reportOf(shard: ProxyShard): Promise<Report> {
+  const own = readOwnSlots(String(readReply(await query(shard, "CLUSTER", "NODES"))));
+  const counts = await Promise.all(
+    Array.from(own.migrating.keys(), (slot) => query(shard, "CLUSTER", "COUNTKEYSINSLOT", slot)),
+  );
+  return { ...own, leavingCount: counts.reduce((sum, count) => sum + Number(readReply(count)), 0) };
+}
+
+function hasKeptAll(before: Report, after: Report): boolean {
+  for (const slot of before.served) if (!hasKeptSlot(before, after, slot)) return false;
+  return after.served.size === before.served.size && after.leavingCount === before.leavingCount;
+}
+
+function hasOneOwnerPerSlot({ slots }: ShardSet, reports: readonly Report[]): boolean {
+  const ownerCounts = new Uint8Array(SLOT_COUNT);
+  for (const { served } of reports) for (const slot of served) ownerCounts[slot]!++;
+  return ownerCounts.every((count, slot) => count === 1 || (count === 0 && !slots!.masterOf(slot)));
+}
+
+/** Resolves with undefined while a slot changes its owner. Rejects with a ReplyError if a master is unavailable. */
+export async function takeCensus(set: ShardSet): Promise<Census | undefined> {
+  const redirects = set.redirects!;
+  await redirects.syncMasters();
+  const masters = set.shards;
+  let reports: readonly Report[];
+  try {
+    reports = await Promise.all(masters.map(reportOf));
+  } catch (error) {
+    if (!(error instanceof ReplyError) || !DENIED.test(error.message)) throw error;
+    return { shards: masters, isCurrent: async () => true };
+  }
+  if (!hasOneOwnerPerSlot(set, reports)) return undefined;
+  const targets = reports.flatMap(({ migrating }) =>
+    [...migrating].flatMap(([slot, to]) => redirects.followRedirect(`ASK ${slot} ${to}`)?.shard ?? []),
+  );
+  return {
+    shards: [...new Set([...masters, ...targets])],
+    isCurrent: async () =>
+      (await Promise.all(masters.map(reportOf))).every((after, i) => hasKeptAll(reports[i]!, after)),
+  };
+}
