@@ -1,5 +1,5 @@
-// CLIENT LIST, KILL and UNBLOCK on a pinned database. They cover all clients of this proxy, and the database's clients
-// on every other proxy. The filters run here, on the lines that the other proxies send.
+// CLIENT LIST, KILL and UNBLOCK on a pinned database. They cover the clients of all proxies that serve the database, so
+// each proxy has the same list. The filters run here, on the lines that the other proxies send.
 import {
   type FilterableClient,
   type FilterableClients,
@@ -36,12 +36,12 @@ export function relayOf(pool: SessionPool, database: number): Relay {
   if (!relaysByPool.has(pool)) relaysByPool.set(pool, []);
   const relays = relaysByPool.get(pool)!;
   if (relays[database]?.isStopped === false) return relays[database];
-  return (relays[database] = new Relay(pool, database, (question) => answer(pool, database, question)));
+  return (relays[database] = new Relay(pool, database, (question) => answer(pool, question)));
 }
 
-async function answer(pool: SessionPool, database: number, question: string): Promise<string> {
+async function answer(pool: SessionPool, question: string): Promise<string> {
   const [subcommand, ...words] = question.split(" ");
-  const clients = [...pool.clients].filter(({ profile }) => profile.database === database);
+  const clients = [...pool.clients];
   if (subcommand === "list") return clients.map(describe).join("");
   const ids = new Set(words.map(Number));
   const named = clients.filter(({ id }) => ids.has(id));
@@ -69,6 +69,7 @@ async function askProxies({ client, database, pool }: PinnedSession, question: s
 interface RemoteClient extends FilterableClient {
   readonly line: string;
   readonly flags: string;
+  readonly database: number;
 }
 
 /** @param killed receives the client's ID if CLIENT KILL selects it */
@@ -80,6 +81,7 @@ function remoteClientOf(line: string, { users }: SessionPool, killed: number[]):
     line: `${line}\n`,
     id: Number(text("id")),
     flags: text("flags"),
+    database: Number(text("db")),
     kind: text("flags").includes("P") ? "pubsub" : "normal",
     user: users.get(text("user")),
     address: text("addr"),
@@ -114,7 +116,7 @@ const writeKill: ListWriter = (clients, args, reply) => {
 
 /** Runs a request on the whole list, and returns its reply and the IDs of the remote clients that it kills. */
 function runOnList(
-  { client, database, pool }: PinnedSession,
+  { client, pool }: PinnedSession,
   request: Uint8Array,
   write: ListWriter,
   lines: string | ReplyError,
@@ -124,11 +126,15 @@ function runOnList(
     if (lines instanceof ReplyError) throw lines;
     const local = clientsOf(client);
     const remote = lines.split("\n").flatMap((line) => (line ? [remoteClientOf(line, pool, killed)] : []));
+    const databaseOf: AllClients["databaseOf"] = (one) =>
+      one instanceof ProxyClient ? local.databaseOf(one) : one.database;
+    // BullMQ would count the workers of a neighbour's queue with the same name.
+    const visible = [...local.all, ...remote].filter((one) => client.user.canAccessDatabase(databaseOf(one)));
     const clients: AllClients = {
       ...local,
-      all: [...local.all, ...remote].toSorted((a, b) => a.createdAtMs - b.createdAtMs),
+      all: visible.toSorted((a, b) => a.createdAtMs - b.createdAtMs),
       flagsOf: (one) => (one instanceof ProxyClient ? local.flagsOf(one) : one.flags),
-      databaseOf: (one) => (one instanceof ProxyClient ? local.databaseOf(one) : database.index),
+      databaseOf,
     };
     write(clients, decodeRequest(request), to);
   });

@@ -26,7 +26,6 @@ const listed = async (client: Connection, ...filters: (string | number)[]) =>
 scenario("CLIENT LIST shows the database's clients on another proxy", async (sim) => {
   const { caller, named, second } = await startTwo(sim);
   const [worker, subscriber] = [await named(second, "worker"), await named(second, "subscriber")];
-  await named(second, "neighbour", 3);
   await subscriber.must("SUBSCRIBE", "c");
   expect(new Set([caller.id, worker.id, subscriber.id]).size).toBe(3);
   // In a new cluster, the owner does not wait for proxies to join.
@@ -42,6 +41,23 @@ scenario("CLIENT LIST shows the database's clients on another proxy", async (sim
   await sim.sleep(100);
   expect(await listed(caller)).toEqual(["caller", "subscriber"]);
 });
+
+scenario(
+  "every proxy lists the same clients, and a confined user only those of its database",
+  async (sim) => {
+    const users = { default: "on nopass ~* &* +@all", shop: "on >p ~* &* +@all db=2" };
+    const { caller, named, proxy, second } = await startTwo(sim);
+    for (const each of [proxy, second]) await each.configure({ users });
+    const far = await named(second, "far");
+    const neighbours = [await named(proxy, "n0", 0), await named(second, "n3", 3)];
+    for (const client of [caller, far]) {
+      expect(await listed(client)).toEqual(["caller", "far", "n0", "n3"]);
+      await client.must("AUTH", "shop", "p");
+      expect(await listed(client)).toEqual(["caller", "far"]);
+      for (const { id } of neighbours) expect(await client.call("CLIENT", "KILL", "ID", id)).toBe(0);
+    }
+  },
+);
 
 scenario("a client is listed as soon as its SELECT has a reply", async (sim) => {
   const { caller, owner, second } = await startTwo(sim);
@@ -61,12 +77,11 @@ scenario("CLIENT KILL and CLIENT UNBLOCK reach exactly the named client", async 
   expect(await farPop).toStartWith("-UNBLOCKED");
   expect(await caller.call("CLIENT", "UNBLOCK", far.id)).toBe(0);
   expect(await caller.call("CLIENT", "KILL", "ID", victim.id)).toBe(1);
-  expect(await caller.call("CLIENT", "KILL", "ID", neighbour.id)).toBe(0);
-  expect(await listed(caller)).toEqual(["caller", "far", "near"]);
+  expect(await listed(caller)).toEqual(["caller", "far", "near", "neighbour"]);
   expect(await caller.call("CLIENT", "TRACKING", "ON", "REDIRECT", far.id)).toStartWith("-ERR The client ID");
   await caller.must("RPUSH", "l", "x");
   expect(await nearPop).toEqual(["l", "x"]);
-  expect(await caller.call("CLIENT", "KILL", "TYPE", "normal")).toBe(2);
+  expect(await caller.call("CLIENT", "KILL", "TYPE", "normal", "DB", 2)).toBe(2);
   await sim.sleep(100);
   expect([caller, neighbour, near, far].map(({ isClosed }) => isClosed)).toEqual([false, false, true, true]);
 });
