@@ -207,7 +207,7 @@ export interface CommandsInDatabases {
    * combine any keys. Commands such as `CONFIG SET` and `FLUSHALL` still cover the whole cluster.
    *
    * Rejects with the ReplyError of `SELECT` if the database does not exist, as on a cluster without
-   * `cluster-pinned-databases`.
+   * `cluster-pinned-databases`. Rejects with an Error if `database` is not a whole number from 0 to 15.
    */
   commandIn<T = CommandReply>(
     database: number,
@@ -394,8 +394,8 @@ export interface EmbeddedDeployment extends TlsAccess, AssumedPresent<CommandsIn
   /**
    * Runs one request on the master that owns its keys, and resolves with its reply:
    * `await cluster.command("SET", "key", "value")`. Commands such as `MGET`, `DBSIZE`, `SCAN` and `CONFIG SET`
-   * cover the whole cluster; other commands without keys run on one master. A script fails if it calls `KEYS` or
-   * the like on one of several shards. A Sentinel set uses the current master of `mymaster`.
+   * cover the whole cluster; other commands without keys run on one master. A script fails if it calls a
+   * command such as `KEYS` on one of several shards. A Sentinel set uses the current master of `mymaster`.
    *
    * The request has all permissions and uses database 0. `failOn`, `slowOn` and `CLIENT PAUSE` apply to it. Calls
    * run in order, and before a later `reset`, `snapshot` or `restore`. A blocked or paused request does not delay
