@@ -1,7 +1,7 @@
 // What the clients of a pinned database see of the links that they share: messages in a pipeline, and slow scripts.
 import { expect } from "bun:test";
 import type { Simulation } from "../../io/simulation.ts";
-import { luaSpin, luaWhile, migrateSlot, scenario, untilPromoted } from "../steps.ts";
+import { luaSpin, luaWhile, migrateSlot, scenario, untilMigrationEnds, untilPromoted } from "../steps.ts";
 import { run } from "./support/pinned.ts";
 import { SLOT, startBoth } from "./support/proxied.ts";
 
@@ -93,17 +93,30 @@ for (const [kind, request] of [
 
 const SLOW_INCREMENT = ["EVAL", `local n = redis.call('INCR', 'n') ${luaSpin(400)} return n`, 0];
 
-const DURING_SCRIPT: Record<string, (sim: Simulation, bed: Bed) => Promise<unknown>> = {
-  "a move": (sim, { other, owner }) => migrateSlot(sim, owner, other, SLOT),
+/** Each begins an event, and returns a function that awaits its end. A busy owner would refuse to begin one. */
+const DURING_SCRIPT: Record<string, (sim: Simulation, bed: Bed) => Promise<() => Promise<unknown>>> = {
+  "a move": async (sim, { other, owner }) => {
+    await owner.must("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", SLOT, SLOT, "NODE", other.id);
+    return async () => {
+      const { state, message } = await untilMigrationEnds(sim, owner);
+      if (state === "success") return;
+      // A slow script pauses writes, which cancels a migration.
+      expect(message).toContain("writes are paused");
+      await migrateSlot(sim, owner, other, SLOT);
+    };
+  },
   "a planned failover": async (sim, { replica }) => {
     await replica.must("CLUSTER", "FAILOVER");
-    await untilPromoted(sim, replica);
+    return () => untilPromoted(sim, replica);
   },
-  "a reload": (_sim, { proxy }) => proxy.configure({ server_connections: 2, timeout: 5000 }),
+  "a reload": async (_sim, { proxy }) => {
+    const reloaded = proxy.configure({ server_connections: 2, timeout: 5000 });
+    return () => reloaded;
+  },
   "a stall of the replica": async (sim, { replica }) => {
     replica.process!.isPaused = true;
-    await sim.sleep(200);
-    replica.process!.isPaused = false;
+    const resumed = sim.sleep(200).then(() => (replica.process!.isPaused = false));
+    return () => resumed;
   },
 };
 
@@ -112,11 +125,11 @@ for (const [event, begin] of Object.entries(DURING_SCRIPT))
     const bed = await startBoth(sim, {}, 2, { "busy-reply-threshold": "50", "cluster-write-acks": "1" });
     const [caller, queued] = [await bed.proxy.connect(2), await bed.proxy.connect(2)];
     await sim.until("a replica acknowledges", async () => (await queued.call("SET", "n", 0)) === "OK");
-    const during = begin(sim, bed);
+    const untilEnded = await begin(sim, bed);
     const called = caller.pipeline([["INCR", "n"], SLOW_INCREMENT, ["INCR", "n"]]);
     await sim.sleep(20);
     const reply = await queued.call("INCR", "m");
     expect(await called).toEqual([1, 2, 3]);
-    await during;
+    await untilEnded();
     expect(await run(queued, "GET n, GET m")).toEqual(["3", reply === 1 ? "1" : null]);
   });
