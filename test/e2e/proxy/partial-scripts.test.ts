@@ -61,6 +61,8 @@ describe.each(Object.keys(ENTRANCES))("through %s", (name) => {
     for (const call of ["KEYS *", "SCAN 0", "SCAN 0 MATCH k*", "DBSIZE", "RANDOMKEY", "FLUSHDB", "FLUSHALL"])
       for (const keys of [[0], [1, "a"]])
         expect(await ask("EVAL", CALL, ...keys, ...call.split(" "))).toMatch(REFUSAL);
+    expect(await ask("EVAL", CALL, 0, "INFO", "keyspace")).toMatch(REFUSAL);
+    expect(await ask("EVAL", CALL, 0, "INFO", "server")).toContain("redis_version");
     expect(await ask("FCALL", "count", 0)).toMatch(REFUSAL);
     const deletion = "for _, key in ipairs(redis.call('KEYS', 'key:*')) do redis.call('DEL', key) end";
     expect(await ask("EVAL", deletion, 0)).toMatch(REFUSAL);

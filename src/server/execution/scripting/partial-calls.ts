@@ -15,6 +15,7 @@ interface PartialCallParts extends Parts<"args" | "config" | "keys" | "table"> {
 }
 
 const isSort = ({ fullName }: Row): boolean => fullName === "sort" || fullName === "sort_ro";
+const isInfo = ({ fullName }: Row): boolean => fullName === "info";
 
 export class PartialCalls {
   /** By command id: 1 if the command can use keys that it does not name. */
@@ -22,7 +23,7 @@ export class PartialCalls {
 
   constructor(private readonly parts: PartialCallParts) {
     this.#isSuspect = Uint8Array.from(parts.table.rows, (row) =>
-      coversKeyspace(row.command) || row.command.coversCluster === true || isSort(row) ? 1 : 0,
+      coversKeyspace(row.command) || row.command.coversCluster === true || isSort(row) || isInfo(row) ? 1 : 0,
     );
   }
 
@@ -51,16 +52,22 @@ export class PartialCalls {
   }
 
   /** In a cluster, SORT, SWAPDB and the search commands refuse partial answers themselves. */
-  #isWholeInCluster(client: ClientConnection, { id, command }: Row): boolean {
+  #isWholeInCluster(client: ClientConnection, row: Row): boolean {
+    const { id, command } = row;
     const { router } = this.parts;
-    const isPinned = router.pinnedSlot(id, client) !== undefined;
-    const checksItself = !coversKeyspace(command) || command.name === "swapdb";
+    const isPinned = isInfo(row) ? client.database !== 0 : router.pinnedSlot(id, client) !== undefined;
+    const checksItself = !(coversKeyspace(command) || isInfo(row)) || command.name === "swapdb";
     return checksItself || isPinned || router.authority?.hasAllKeys !== false;
   }
 
   /** Returns the argument index of each pattern that selects keys. Undefined stands for all keys. */
   #patternsOf(row: Row): readonly (number | undefined)[] {
     const { args, config } = this.parts;
+    // Scripts call INFO without a section to read the version.
+    if (isInfo(row))
+      return Array.from({ length: args.count }, (_, i) => args.is(i, "KEYSPACE")).includes(true)
+        ? [undefined]
+        : [];
     try {
       if (row.fullName === "scan") return [readOptions(args, config.compatVersion).patternAt];
       if (!isSort(row)) return [row.fullName === "keys" ? 1 : undefined];
