@@ -27,7 +27,7 @@ import { cannotLoad } from "./load-errors.ts";
 import type { DataLoad, Loaded, LoadProgress } from "./stepped-load.ts";
 import { dataErrorText, SnapshotFile, type SnapshotFileParts } from "./snapshot-file.ts";
 
-/** Save points wait this long after a failed background save. */
+/** Automatic saves wait this long after a failed background save. */
 const RETRY_MS = 5000;
 
 interface PersistenceParts {
@@ -60,6 +60,7 @@ export class NodePersistence implements Persistence, NeededFiles {
   #loaded: Loaded = { keys: 0, expired: 0 };
   #load: DataLoad | undefined;
   #triedAtMs = -Infinity;
+  #wasTriedKeepingExisting = false;
   #isScheduled = false;
   #running: SnapshotFile | undefined;
   /** Saves the dataset of a full sync. Any other save preempts it. */
@@ -147,6 +148,7 @@ export class NodePersistence implements Persistence, NeededFiles {
   saveInBackground(isFinal = false, keepsExisting = false): boolean {
     if (this.#running !== undefined) return false;
     this.#triedAtMs = monotonicMs();
+    this.#wasTriedKeepingExisting = keepsExisting;
     this.#isScheduled = false;
     if (!isFinal) this.saves++;
     try {
@@ -283,7 +285,7 @@ export class NodePersistence implements Persistence, NeededFiles {
 
   /** Starts a save that is due. */
   tick(): void {
-    const { config, changes } = this.parts;
+    const { config, changes, conditions } = this.parts;
     if (!this.#canStartSave) return;
     if (this.#isFullSyncSaveDue) this.#saveFullSync();
     if (this.#isRetryDelayed) return;
@@ -295,9 +297,13 @@ export class NodePersistence implements Persistence, NeededFiles {
     const due = config
       .value("save")
       .find((point) => changes.sinceSave >= point.changes && seconds > point.seconds);
-    if (due === undefined) return;
-    this.parts.log.notice(`${due.changes} changes in ${due.seconds} seconds. Saving...`);
-    this.saveInBackground();
+    if (due !== undefined) {
+      this.parts.log.notice(`${due.changes} changes in ${due.seconds} seconds. Saving...`);
+      this.saveInBackground();
+    } else if (conditions.isStoppedBySaveError) {
+      // A node that refuses writes gets no more changes, so it may never reach a save point.
+      this.saveInBackground(false, this.#wasTriedKeepingExisting);
+    }
   }
 
   /**

@@ -1,0 +1,38 @@
+// A node that refuses writes after a failed background save.
+import { expect } from "bun:test";
+import { scenario, startStandalone, untilInfo } from "../steps.ts";
+
+for (const [when, save, hasChange] of [
+  ["without unsaved changes", "1 1", false],
+  ["long before its next save point", "3600 1", true],
+] as const)
+  scenario(`a node whose save fails ${when} accepts writes once the disk works`, async (sim) => {
+    const server = await startStandalone(sim, 1, { save });
+    if (hasChange) await server.must("SET", "key", "old");
+    const { volume } = server;
+    const { capacityBytes } = volume;
+    volume.capacityBytes = volume.usedBytes;
+    await server.must("BGSAVE");
+    await sim.sleep(12_000);
+    expect(await server.call("SET", "key", "new")).toStartWith("-MISCONF");
+    volume.capacityBytes = capacityBytes;
+    await sim.sleep(6000);
+    expect(await server.call("SET", "key", "new")).toBe("OK");
+  });
+
+scenario("the retry for a deleted RDB file keeps a file that an operator has put in place", async (sim) => {
+  const server = await startStandalone(sim, 1, { save: "3600 1" });
+  const { volume } = server;
+  await server.must("SET", "key", "backup");
+  await server.must("SAVE");
+  const backup = volume.read("dump.rdb")!;
+  await server.must("SET", "key", "newer");
+  const { capacityBytes } = volume;
+  sim.disk.rmSync(`${volume.root}/dump.rdb`);
+  volume.capacityBytes = volume.usedBytes;
+  await untilInfo(sim, server, "persistence", "rdb_last_bgsave_status", "err");
+  volume.capacityBytes = capacityBytes;
+  volume.write("dump.rdb", backup);
+  await untilInfo(sim, server, "persistence", "rdb_last_bgsave_status", "ok");
+  expect(volume.read("dump.rdb")).toEqual(backup);
+});
