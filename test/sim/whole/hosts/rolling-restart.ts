@@ -57,6 +57,8 @@ export async function runRollingRestart(sim: Simulation, counts: Counts = {}): P
 class RollingRestart {
   readonly counts = { hostRestarts: 0, silentReplicas: 0, fullDisks: 0 };
   readonly #sim: Simulation;
+  /** Each one resolves when a silent connection is closed. */
+  readonly #repairs: Promise<void>[] = [];
 
   constructor(
     private readonly group: SimHosts,
@@ -73,14 +75,30 @@ class RollingRestart {
     const soon = (): Promise<void> => this.#sim.sleep(random.below(3000));
     const restart = (): Promise<void> => this.#restart(host);
     const together = async (...parts: Promise<void>[]): Promise<void> => void (await Promise.all(parts));
+    const fillDiskSoon = (): Promise<void> => soon().then(() => this.#fillDiskBriefly(anyHost()));
+    const restartWithFullDisk = (): Promise<void> =>
+      this.searches.duringOutage(together(fillDiskSoon(), restart()));
     return random.weighted([
       [1, restart],
       [3, () => this.#silenceReplicaOf(host).then(soon).then(restart)],
       [2, () => together(soon().then(() => this.#silenceReplicaOf(anyHost())), restart())], // prettier-ignore
-      [2, () => this.#fillDiskUntilFailover(anyHost()).then(restart)],
+      [2, () => this.#untilExitsAreSafe().then(() => this.#fillDiskUntilFailover(anyHost())).then(restart)], // prettier-ignore
       // With one host down and another one unable to write, a shard may be unavailable.
-      [1, () => this.searches.duringOutage(together(soon().then(() => this.#fillDiskBriefly(anyHost())), restart()))], // prettier-ignore
+      [1, () => this.#untilExitsAreSafe().then(restartWithFullDisk)],
     ]);
+  }
+
+  /** A node with `appendfsync always` exits when its disk is full. */
+  get #exitsOnFullDisk(): boolean {
+    return this.group.options.directives?.["appendfsync"] === "always";
+  }
+
+  /** Replication is asynchronous, so a master that exits loses the writes that a silent link has not delivered. */
+  async #untilExitsAreSafe(): Promise<void> {
+    if (!this.#exitsOnFullDisk) return;
+    await Promise.all(this.#repairs);
+    await Promise.all(this.group.hosts.map((host) => host.probe()));
+    await this.#untilAllReady();
   }
 
   async #restart(host: SimHost): Promise<void> {
@@ -109,6 +127,7 @@ class RollingRestart {
     void sim.spawn(silenceConnection(sim, socket, SILENCE_MS, direction));
     const isReplaced = (): boolean => socket.peer.isClosed || socket.isClosed;
     const repair = sim.spawn(sim.until("a node closes the silent connection", isReplaced, RECONNECT_MS));
+    this.#repairs.push(repair);
     // A search waits for the acknowledgements of earlier writes, and the other replica may be restarting.
     if (this.group.options.directives?.["cluster-write-acks"] === 1) void this.searches.duringOutage(repair);
     if (direction !== "<-") void sim.spawn(this.#verifyNotReady(socket));
@@ -132,9 +151,8 @@ class RollingRestart {
       await sim.until(`${host.name}, whose disk is full, is not ready and has no master`, hasFailedOver);
       await this.writes.untilProgress();
     });
-    // A node with `appendfsync always` exits, and its shard waits for an automatic failover.
-    const exits = this.group.options.directives?.["appendfsync"] === "always";
-    await (exits ? this.searches.duringOutage(fault) : fault);
+    // The shard of a master that exits waits for an automatic failover.
+    await (this.#exitsOnFullDisk ? this.searches.duringOutage(fault) : fault);
     this.counts.fullDisks++;
   }
 
