@@ -68,10 +68,10 @@ export function planText({ port, hosts, names, namespace, dnsDomain }: InitPlan)
 export const folderOf = (plan: InitPlan, { host, port }: Address): string =>
   `hosts/${host.replaceAll(":", "_")}${port === plan.port ? "" : `+${port}`}`;
 
-/** A host's nodes use the ports from its first one up, so the proxies of one machine count down from its first host's port. */
+/** A host's nodes use the ports from its first one up, so the proxies of one machine count down from its lowest port. */
 export function proxyPortOf({ hosts }: InitPlan, { host, port }: Address): number {
   const ports = hosts.filter((other) => other.host === host).map((other) => other.port);
-  return port === DEFAULT_PORT ? 6379 : ports[0]! - 1 - ports.indexOf(port);
+  return port === DEFAULT_PORT ? 6379 : Math.min(...ports) - 1 - ports.indexOf(port);
 }
 
 export function readNumber(what: string, text: string | undefined, max: number): number | undefined {
