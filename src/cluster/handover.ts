@@ -31,6 +31,10 @@ const isConnecting = (node: ClusterNode): boolean =>
   ((!node.linkUp && !node.wasLinkRefused) || isInHandshake(node) || node.dataReceivedAtMs === 0) &&
   !isSuspectedOrFailed(node);
 
+/** A new slotmesh peer can look like Redis 7.0 until its next heartbeat, and must not be taken for it. */
+const isUnidentified = (node: ClusterNode, { startedAtMs }: Handover): boolean =>
+  isLive(node) && node.dialect === "redis7.0" && node.pongReceivedAtMs < startedAtMs;
+
 const databasesIn = (slots: readonly number[]): number[] =>
   slots.map(pinnedDatabaseOf).filter((database) => database !== undefined);
 
@@ -52,10 +56,9 @@ export function prepareHandover(step: StepContext, slots: readonly number[], sou
     handover = startHandover(step, databases, source);
   if (nowMs - handover.startedAtMs >= markerWaitMs(state)) return true;
   requestMarkers(step, handover, databases);
-  return (
-    hasAllMarkers(handover) &&
-    ![...state.nodes.values()].some((node) => node !== state.myself && isConnecting(node))
-  );
+  const isPending = (node: ClusterNode): boolean =>
+    node !== state.myself && (isConnecting(node) || isUnidentified(node, handover));
+  return hasAllMarkers(handover) && ![...state.nodes.values()].some(isPending);
 }
 
 function startHandover(step: StepContext, databases: readonly number[], source: NodeId): Handover {
@@ -80,6 +83,7 @@ function requestMarkers(step: StepContext, handover: Handover, databases: readon
   const { state, nowMs } = step;
   const { id, source, askedAtMs, awaitedHere, awaitedAtSource } = handover;
   for (const peer of state.peers()) {
+    if (isUnidentified(peer, handover) && peer.pingSentAtMs === 0) ping(step, peer);
     if (!isLive(peer) || peer.dialect !== "slotmesh") continue;
     const lastMs = askedAtMs.get(peer.id);
     if (lastMs === undefined) {

@@ -283,6 +283,15 @@ bedScenario(
   },
 );
 
+bedScenario("a new peer that still looks like Redis 7.0 sends its marker", pinned([0, 0, 0]), async (bed) => {
+  const subscriber = await bindAndRun(bed, "SUBSCRIBE c");
+  await bed.sim.sleep(1000);
+  // A handshake leaves this state if its last reply arrives on a link that the nodes do not share yet.
+  bed.state("m1").nodes.get(bed.server("m2").id)!.dialect = "redis7.0";
+  await moveDatabase(bed, "m0", "m1");
+  expect(await (await bind(bed, "m1")).call(...RESUME, await ticketOf(bed, subscriber))).toMatch(/^OK/);
+});
+
 bedScenario(
   "publishers filter again after a handover, and the next one is exact",
   pinned([0, 0, 0]),
