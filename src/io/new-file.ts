@@ -38,6 +38,8 @@ export class NewFile implements Resource {
    */
   #problem: DiskError | undefined;
   #isAbandoned = false;
+  /** True once `keepsExisting` has kept another file. */
+  isDiscarded = false;
   #afterSync: ((problem: DiskError | undefined) => void) | undefined;
 
   /**
@@ -153,7 +155,8 @@ export class NewFile implements Resource {
   }
 
   #replace(path = this.#path): void {
-    if (this.keepsExisting && exists(path)) removeLargeFile(this.#temporary);
+    this.isDiscarded = this.keepsExisting && exists(path);
+    if (this.isDiscarded) removeLargeFile(this.#temporary);
     else renameOverLarge(this.#temporary, path);
   }
 

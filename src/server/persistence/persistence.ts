@@ -59,7 +59,7 @@ export class NodePersistence implements Persistence, NeededFiles {
   annotatedAckState: AckState | undefined;
   #loaded: Loaded = { keys: 0, expired: 0 };
   #load: DataLoad | undefined;
-  #triedAtMs = -Infinity;
+  #failedAtMs = -Infinity;
   #wasTriedKeepingExisting = false;
   #isScheduled = false;
   #running: SnapshotFile | undefined;
@@ -147,7 +147,6 @@ export class NodePersistence implements Persistence, NeededFiles {
    */
   saveInBackground(isFinal = false, keepsExisting = false): boolean {
     if (this.#running !== undefined) return false;
-    this.#triedAtMs = monotonicMs();
     this.#wasTriedKeepingExisting = keepsExisting;
     this.#isScheduled = false;
     if (!isFinal) this.saves++;
@@ -280,7 +279,7 @@ export class NodePersistence implements Persistence, NeededFiles {
   }
 
   get #isRetryDelayed(): boolean {
-    return !this.lastSucceeded && monotonicMs() - this.#triedAtMs <= RETRY_MS;
+    return !this.lastSucceeded && monotonicMs() - this.#failedAtMs <= RETRY_MS;
   }
 
   /** Starts a save that is due. */
@@ -302,7 +301,7 @@ export class NodePersistence implements Persistence, NeededFiles {
       this.saveInBackground();
     } else if (conditions.isStoppedBySaveError) {
       // A node that refuses writes gets no more changes, so it may never reach a save point.
-      this.saveInBackground(false, this.#wasTriedKeepingExisting);
+      this.saveInBackground(false, this.#wasTriedKeepingExisting && this.#savedPath === this.path);
     }
   }
 
@@ -445,6 +444,10 @@ export class NodePersistence implements Persistence, NeededFiles {
     }
     this.lastSeconds = running.seconds;
     if (problem !== undefined) return this.#failed(problem, isFinal);
+    if (running.isDiscarded) {
+      this.parts.log.notice("Background saving discarded, because another file has replaced the deleted one");
+      return this.#clearFailure();
+    }
     this.parts.log.notice("Background saving terminated with success: DB saved on disk");
     this.parts.changes.sinceSave -= running.changes;
     this.#succeeded();
@@ -454,6 +457,10 @@ export class NodePersistence implements Persistence, NeededFiles {
     this.#savedPath = this.path;
     this.savedAtMs = nowMs();
     this.savedAtClockMs = monotonicMs();
+    this.#clearFailure();
+  }
+
+  #clearFailure(): void {
     this.parts.conditions.hasSaveFailed.value = false;
     this.consecutiveFailures = 0;
   }
@@ -461,6 +468,7 @@ export class NodePersistence implements Persistence, NeededFiles {
   #failed(error: unknown, isFinal: boolean): void {
     this.parts.log.warn(`Background saving error: ${this.path}: ${dataErrorText(error)}`);
     if (isFinal) return;
+    this.#failedAtMs = monotonicMs();
     this.parts.conditions.hasSaveFailed.value = true;
     this.consecutiveFailures++;
   }

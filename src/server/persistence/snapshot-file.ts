@@ -105,6 +105,11 @@ export class SnapshotFile {
     return { seconds: this.seconds, keysDone: this.#snapshot.keysDone, keysTotal: this.#keysTotal };
   }
 
+  /** True if the snapshot is complete, and `keepsExisting` has kept another file. */
+  get isDiscarded(): boolean {
+    return this.#file.isDiscarded;
+  }
+
   get seconds(): number {
     return Math.floor((steadyMs() - this.#steadyStartMs) / 1000);
   }

@@ -35,4 +35,23 @@ scenario("the retry for a deleted RDB file keeps a file that an operator has put
   volume.write("dump.rdb", backup);
   await untilInfo(sim, server, "persistence", "rdb_last_bgsave_status", "ok");
   expect(volume.read("dump.rdb")).toEqual(backup);
+  await untilInfo(sim, server, "persistence", "rdb_changes_since_last_save", "1");
+});
+
+scenario("the retry for a deleted RDB file replaces an old file under a new dbfilename", async (sim) => {
+  const server = await startStandalone(sim, 1, { save: "3600 1", "enable-protected-configs": "yes" });
+  const { volume } = server;
+  await server.must("SET", "key", "old");
+  await server.must("SAVE");
+  const old = volume.read("dump.rdb")!;
+  volume.write("other.rdb", old);
+  await server.must("SET", "key", "new");
+  const { capacityBytes } = volume;
+  sim.disk.rmSync(`${volume.root}/dump.rdb`);
+  volume.capacityBytes = volume.usedBytes;
+  await untilInfo(sim, server, "persistence", "rdb_last_bgsave_status", "err");
+  volume.capacityBytes = capacityBytes;
+  await server.must("CONFIG", "SET", "dbfilename", "other.rdb");
+  await untilInfo(sim, server, "persistence", "rdb_last_bgsave_status", "ok");
+  expect(Buffer.from(volume.read("other.rdb")!).toString("latin1")).toContain("\x03key\x03new");
 });
