@@ -77,16 +77,20 @@ export async function freePorts(count: number): Promise<number[]> {
 }
 
 /** Finds `count` consecutive free ports whose bus ports are also free. Returns the first port. */
-export async function freePortRun(count: number): Promise<number> {
+export const freePortRun = (count: number): Promise<number> =>
+  freePortsAt(Array.from({ length: count }, (_, i) => i));
+
+/** Finds free ports at the ascending `offsets` from a first port, whose bus ports are also free. Returns the first port. */
+export async function freePortsAt(offsets: readonly number[]): Promise<number> {
   for (let attempt = 0; attempt < 100_000; attempt++) {
-    const first = randomInt(FIRST, LAST - count);
-    const run = Array.from({ length: count }, (_, i) => first + i);
+    const first = randomInt(FIRST, LAST - offsets.at(-1)! - 1);
+    const run = offsets.map((offset) => first + offset);
     if (run.some((port) => given.has(port))) continue;
     for (const port of run) given.add(port);
     const free = await Promise.all(run.map(claimIfFree));
     if (free.every(Boolean)) return first;
   }
-  throw new Error(`could not find ${count} consecutive free ports`);
+  throw new Error(`could not find free ports at the offsets ${offsets.join()}`);
 }
 
 /** What precedes a port: `host:`, `@`, or an argument or field that is an IP address or the word "port". */

@@ -8,6 +8,8 @@ import { type Flags, usageError } from "../command-line/flags.ts";
 /** Leaves room for a second node, and for the bus ports 10000 above. */
 const MAX_PORT = 55_534;
 const DEFAULT_PORT = 7000;
+const DEFAULT_PROXY_PORT = 6379;
+const FIRST_UNPRIVILEGED_PORT = 1024;
 const NAME = /^(?=.{1,253}$)(?![\d.]+$)\w[\w-]{0,62}(?:\.\w[\w-]{0,62})*$/;
 
 export interface InitHost extends Address {
@@ -68,10 +70,13 @@ export function planText({ port, hosts, names, namespace, dnsDomain }: InitPlan)
 export const folderOf = (plan: InitPlan, { host, port }: Address): string =>
   `hosts/${host.replaceAll(":", "_")}${port === plan.port ? "" : `+${port}`}`;
 
-/** A host's nodes use the ports from its first one up, so the proxies of one machine count down from its lowest port. */
-export function proxyPortOf({ hosts }: InitPlan, { host, port }: Address): number {
-  const ports = hosts.filter((other) => other.host === host).map((other) => other.port);
-  return port === DEFAULT_PORT ? 6379 : Math.min(...ports) - 1 - ports.indexOf(port);
+/**
+ * The proxy's port depends only on its own host, so that a later run of `init` never changes it. The distance leaves
+ * room for the nodes of the machine's other hosts.
+ */
+export function proxyPortOf({ port }: Address): number {
+  const distance = DEFAULT_PORT - DEFAULT_PROXY_PORT;
+  return port - distance >= FIRST_UNPRIVILEGED_PORT ? port - distance : port + distance;
 }
 
 export function readNumber(what: string, text: string | undefined, max: number): number | undefined {

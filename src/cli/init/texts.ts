@@ -34,7 +34,7 @@ export function nextSteps(
     const changed = starting.includes(host) ? [] : names.filter((name) => written.has(name));
     return changed.length === 0 ? [] : `scp ${changed.map(local).join(" ")} ${remote(host)}/`;
   });
-  const proxyFlagOf = (host: InitHost): string => `--proxy-port ${proxyPortOf(plan, host)}`;
+  const proxyFlagOf = (host: InitHost): string => `--proxy-port ${proxyPortOf(host)}`;
   const startOf = (host: InitHost): string =>
     `slotmesh host ${CONFIG_DIR}/${HOST_CONFIG} --dir /var/lib/slotmesh --bind ${host.host} --port ${host.port} --peers ${shellWord(peersOf(plan))} ${proxyFlagOf(host)}`;
   const kubectl = `kubectl --namespace ${plan.namespace}`;
@@ -42,7 +42,7 @@ export function nextSteps(
   const [first] = plan.hosts;
   const endpoint = first === undefined ? "slotmesh:7000" : addressText(first);
   const proxy =
-    first === undefined ? "slotmesh-proxy:6379" : addressText({ ...first, port: proxyPortOf(plan, first) });
+    first === undefined ? "slotmesh-proxy:6379" : addressText({ ...first, port: proxyPortOf(first) });
   const exportUrl = (user: string, urlPath: string): string =>
     `export REDIS_URL="rediss://${user}:$(cat ${local(`${user}.password`)})@${proxy}${urlPath}"`;
   return [

@@ -10,7 +10,7 @@ import { filesIn, mustInit } from "../../support/deploy/init.ts";
 import { eventually } from "../../support/eventually.ts";
 import { SETTLE_MS } from "../../support/hosts/host-group.ts";
 import { MAIN } from "../../support/install/runtimes.ts";
-import { freePort, freePortRun } from "../../support/ports.ts";
+import { freePort, freePortsAt } from "../../support/ports.ts";
 import { type Child, run, spawn } from "../../support/process.ts";
 import { tempDir } from "../../support/temp.ts";
 
@@ -18,6 +18,7 @@ import { tempDir } from "../../support/temp.ts";
 const test = anyTest.skipIf(process.platform !== "linux");
 const scope = fileScope();
 const ADDRESSES = ["127.0.0.11", "127.0.0.12", "127.0.0.13"];
+const PROXY_DISTANCE = 7000 - 6379;
 const directory = tempDir(scope);
 const hosts: { readonly folder: string; readonly child: Child }[] = [];
 const dataRoot = tempDir(scope);
@@ -36,7 +37,7 @@ async function slotmesh(...args: string[]): Promise<string> {
 
 /** Sends a request to the last host's proxy. */
 async function askProxy(username: string, password: string, ...words: string[]): Promise<unknown> {
-  const client = await Client.open(port - 1, {
+  const client = await Client.open(port - PROXY_DISTANCE, {
     host: ADDRESSES[2]!,
     tls: { ca: read("ca.crt") },
     username,
@@ -53,7 +54,7 @@ async function printedUrl(): Promise<string> {
 }
 
 test("the printed commands give a cluster with TLS and users in which doctor finds nothing serious", async () => {
-  port = (await freePortRun(3)) + 1;
+  port = (await freePortsAt([0, PROXY_DISTANCE, PROXY_DISTANCE + 1])) + PROXY_DISTANCE;
   initOutput = await mustInit(directory, "--hosts", ADDRESSES.join(), "--port", String(port));
   for (const [i, command] of initOutput.match(/(?<=^ {2}slotmesh )host .*/gm)!.entries()) {
     const folder = join(tempDir(scope), "copied here");

@@ -184,9 +184,15 @@ test.each(["../a", "-a", "a;b", "*", "0.0.0.0", "::", "7000", "1.2.3", "a:0", "a
 
 test("the proxies of hosts on one machine avoid the ports of their nodes", async () => {
   const output = await mustInit(copy(), "--hosts", "a:7002=127.0.0.11,a:7004=127.0.0.11,d:7002=127.0.0.14");
-  expect(output.match(/(?<=--peers .* --proxy-port )\d+/g)).toEqual(["6998", "6997", "7001"]);
+  expect(output.match(/(?<=--peers .* --proxy-port )\d+/g)).toEqual(["6381", "6383", "6381"]);
   const descending = await mustInit(copy(), "--hosts", "d:7004=127.0.0.14,d:7002=127.0.0.14");
-  expect(descending.match(/(?<=--peers .* --proxy-port )\d+/g)).toEqual(["7001", "7000"]);
+  expect(descending.match(/(?<=--peers .* --proxy-port )\d+/g)).toEqual(["6383", "6381"]);
+});
+
+test("a later host does not change the proxy of an earlier one", async () => {
+  const directory = join(tempDir(scope), "cluster");
+  expect(await mustInit(directory, "--hosts", "d:7100=127.0.0.14")).toContain("@d:6479");
+  expect(await mustInit(directory, "--hosts", "d:7010=127.0.0.14", "--app", "shop=2")).toContain("@d:6479");
 });
 
 test("--app adds a confined user once, and keeps the file's other lines", async () => {
