@@ -1,5 +1,7 @@
 // A node that refuses writes after a failed background save.
 import { expect } from "bun:test";
+import type { Simulation } from "../../io/simulation.ts";
+import type { Server } from "../server.ts";
 import { scenario, startStandalone, untilInfo } from "../steps.ts";
 
 for (const [when, save, hasChange] of [
@@ -20,6 +22,16 @@ for (const [when, save, hasChange] of [
     expect(await server.call("SET", "key", "new")).toBe("OK");
   });
 
+/** Deletes the RDB file while the disk is full, and frees the disk once the save has failed. */
+async function failToReplaceDump(sim: Simulation, server: Server): Promise<void> {
+  const { volume } = server;
+  const { capacityBytes } = volume;
+  sim.disk.rmSync(`${volume.root}/dump.rdb`);
+  volume.capacityBytes = volume.usedBytes;
+  await untilInfo(sim, server, "persistence", "rdb_last_bgsave_status", "err");
+  volume.capacityBytes = capacityBytes;
+}
+
 scenario("the retry for a deleted RDB file keeps a file that an operator has put in place", async (sim) => {
   const server = await startStandalone(sim, 1, { save: "3600 1" });
   const { volume } = server;
@@ -27,11 +39,7 @@ scenario("the retry for a deleted RDB file keeps a file that an operator has put
   await server.must("SAVE");
   const backup = volume.read("dump.rdb")!;
   await server.must("SET", "key", "newer");
-  const { capacityBytes } = volume;
-  sim.disk.rmSync(`${volume.root}/dump.rdb`);
-  volume.capacityBytes = volume.usedBytes;
-  await untilInfo(sim, server, "persistence", "rdb_last_bgsave_status", "err");
-  volume.capacityBytes = capacityBytes;
+  await failToReplaceDump(sim, server);
   volume.write("dump.rdb", backup);
   await untilInfo(sim, server, "persistence", "rdb_last_bgsave_status", "ok");
   expect(volume.read("dump.rdb")).toEqual(backup);
@@ -46,11 +54,7 @@ scenario("the retry for a deleted RDB file replaces an old file under a new dbfi
   const old = volume.read("dump.rdb")!;
   volume.write("other.rdb", old);
   await server.must("SET", "key", "new");
-  const { capacityBytes } = volume;
-  sim.disk.rmSync(`${volume.root}/dump.rdb`);
-  volume.capacityBytes = volume.usedBytes;
-  await untilInfo(sim, server, "persistence", "rdb_last_bgsave_status", "err");
-  volume.capacityBytes = capacityBytes;
+  await failToReplaceDump(sim, server);
   await server.must("CONFIG", "SET", "dbfilename", "other.rdb");
   await untilInfo(sim, server, "persistence", "rdb_last_bgsave_status", "ok");
   expect(Buffer.from(volume.read("other.rdb")!).toString("latin1")).toContain("\x03key\x03new");
