@@ -11,8 +11,8 @@
 // those slots. If that slot moves away, the master comes later in the order and is scanned again from cursor 0. A master never moves to an earlier position, so no master is skipped.
 //
 // Phase 1 lists the keys of each slot that has moved since the start, one slot at a time, at the slot's
-// current owner. A restart of a master counts as a move of its slots. To a proxy that is younger than the iteration,
-// all slots have moved. It sets the master's cursor to `LISTS_ALL`, so that an older proxy also lists them all.
+// current owner. A restart or a new epoch of a master counts as a move of its slots. To a proxy that is younger than
+// the iteration, all slots have moved. It sets the master's cursor to `LISTS_ALL`, so that an older proxy also lists them all.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 
 const SLOT_BITS = 14n;

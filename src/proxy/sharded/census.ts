@@ -3,10 +3,10 @@
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import { readReply } from "../../resp/reply-reader.ts";
-import { hasKeptSlot, type OwnSlots, readOwnSlots } from "../routing/slot-scan.ts";
+import { hasKeptSlot, type OwnSlots } from "../routing/slot-scan.ts";
 import type { ShardSet } from "../upstream/shard-set.ts";
 import type { ProxyShard } from "../upstream/shard.ts";
-import { query } from "./scanning.ts";
+import { fetchOwnSlots, query } from "./scanning.ts";
 
 const DENIED = /^(NOPERM|NOAUTH|ERR unknown)/;
 
@@ -23,7 +23,7 @@ export interface Census {
 }
 
 async function reportOf(shard: ProxyShard): Promise<Report> {
-  const own = readOwnSlots(String(readReply(await query(shard, "CLUSTER", "NODES"))));
+  const own = await fetchOwnSlots(shard);
   const counts = await Promise.all(
     Array.from(own.migrating.keys(), (slot) => query(shard, "CLUSTER", "COUNTKEYSINSLOT", slot)),
   );

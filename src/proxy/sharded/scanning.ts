@@ -26,7 +26,7 @@ import {
   type SlotScanPosition,
 } from "../routing/slot-scan.ts";
 import type { ShardLink } from "../upstream/link.ts";
-import { checkProcess } from "../upstream/process-check.ts";
+import { checkEpoch, checkProcess } from "../upstream/process-check.ts";
 import { DEFAULT_PROFILE } from "../upstream/profile.ts";
 import {
   bulksOf,
@@ -48,12 +48,15 @@ const ALL_KEYS = 1_000_000_000;
 /** How long to wait for the new owner of a slot that no known master claims. */
 const TOPOLOGY_WAIT_MS = 1000;
 const POLL_INTERVAL_MS = 20;
+/** A reply that arrives this long after the second in which an iteration started does not describe its start. */
+const LATE_REPLY_MS = 2000;
 
 export function scan(router: ShardRouter, args: Args): void {
   const cursor = cursorAt(args, 1, router.pool.settings.compatVersion);
   const { slots, shards } = router.set;
   if (slots !== undefined) {
     const stop = slotPositionAt(cursor, slots, nowMs());
+    if (cursor === 0n) readEpochs(router.set, stop);
     if (stop.isListing) return listMoved(router, args, slots, stop);
     return step(router, args, stop.slot, stop.masterCursor, (local) => cursorAfter(stop, local, slots));
   }
@@ -67,6 +70,19 @@ export function scan(router: ShardRouter, args: Args): void {
       ? order.cursorAfter(stop, stop.shardCursor)
       : orderOf(shards).cursorAfter(stop, local),
   );
+}
+
+/** Reads each master's epoch at the start of an iteration, so that only a later change makes it list slots again. */
+function readEpochs(set: ShardSet, { startedAtSeconds }: SlotScanPosition): void {
+  for (const shard of set.shards)
+    void fetchOwnSlots(shard).then(
+      ({ configEpoch }) =>
+        checkEpoch(set, shard, configEpoch, Math.max(startedAtSeconds * 1000 - 1, nowMs() - LATE_REPLY_MS)),
+      (error: unknown) => {
+        // The iteration's last phase reads the epoch again, and reports the error.
+        if (!(error instanceof ReplyError)) throw error;
+      },
+    );
 }
 
 const orderOf = (shards: readonly ProxyShard[]): ShardOrder =>
@@ -215,8 +231,12 @@ interface MasterSlots {
   readonly local: OwnSlots;
 }
 
+export const fetchOwnSlots = async (shard: ProxyShard): Promise<OwnSlots> =>
+  readOwnSlots(String(readReply(await query(shard, "CLUSTER", "NODES"))));
+
 async function fetchMasterSlots(set: ShardSet, shard: ProxyShard): Promise<MasterSlots> {
-  const local = readOwnSlots(String(readReply(await query(shard, "CLUSTER", "NODES"))));
+  const local = await fetchOwnSlots(shard);
+  checkEpoch(set, shard, local.configEpoch, nowMs());
   await checkProcess(set, shard, shard.link(DEFAULT_PROFILE, 0));
   return { shard, local };
 }

@@ -1,5 +1,5 @@
-// Notices that a shard has restarted. Each process has its own hash order, so a SCAN cursor of the former process
-// would skip keys.
+// Notices the changes of a shard that the slot map does not show, and after which SCAN would skip keys: a restart,
+// because each process has its own hash order, and a slot that has left and returned.
 import { nowMs } from "../../io/clock.ts";
 import { byteText } from "../../resp/byte-text.ts";
 import { encodeRequest } from "../../resp/encode.ts";
@@ -22,7 +22,7 @@ const checkedConnections = new WeakMap<ShardLink, number>();
  * Call after a reply on the link. Updates the shard's `runId`, with one query per connection. The slots of a restarted
  * cluster node count as moved. Rejects with a ReplyError if the shard is unavailable.
  */
-export async function checkProcess({ slots }: ShardSet, shard: ProxyShard, link: ShardLink): Promise<void> {
+export async function checkProcess(set: ShardSet, shard: ProxyShard, link: ShardLink): Promise<void> {
   const { connectionCount } = link;
   if (checkedConnections.get(link) === connectionCount) return;
   const reply = await sendRequest(shard.link(DEFAULT_PROFILE, 0), INFO_SERVER);
@@ -35,7 +35,21 @@ export async function checkProcess({ slots }: ShardSet, shard: ProxyShard, link:
   const marginMs = shard.runId === undefined ? -UPTIME_PRECISION_MS : UPTIME_PRECISION_MS;
   const startedAtMs = nowMs() - numberIn(info, "uptime_in_seconds") * 1000 + marginMs;
   shard.runId = runId;
+  markSlotsAsMoved(set, shard, startedAtMs);
+}
+
+/**
+ * A master takes a new epoch with each slot that it receives, so its slots count as moved if the epoch has changed.
+ * @param changedAtMs the latest time at which the change may have occurred
+ */
+export function checkEpoch(set: ShardSet, shard: ProxyShard, configEpoch: number, changedAtMs: number): void {
+  if (configEpoch === shard.configEpoch) return;
+  shard.configEpoch = configEpoch;
+  markSlotsAsMoved(set, shard, changedAtMs);
+}
+
+function markSlotsAsMoved({ slots }: ShardSet, shard: ProxyShard, atMs: number): void {
   slots?.movedAtMs.forEach((movedAtMs, slot) => {
-    if (slots.masterOf(slot) === shard) slots.movedAtMs[slot] = Math.max(movedAtMs, startedAtMs);
+    if (slots.masterOf(slot) === shard) slots.movedAtMs[slot] = Math.max(movedAtMs, atMs);
   });
 }

@@ -35,6 +35,8 @@ export class ProxyShard implements Destination {
   nodeId: string | undefined;
   /** Identifies the server's process. Undefined until SCAN has needed it (process-check.ts). */
   runId: string | undefined;
+  /** The master's epoch when SCAN last read it (process-check.ts). */
+  configEpoch: number | undefined;
   confirmation: Promise<void> | undefined;
   readonly counts: Counts = {
     connections: 0,

@@ -125,6 +125,38 @@ for (const returns of [false, true])
     },
   );
 
+scenario("SCAN lists a slot that leaves and returns between two refreshes of the slot map", async (sim) => {
+  const { proxy, owner: target, other: source } = await startBoth(sim);
+  const client = await fill(sim, await proxy.connect());
+  const slot = slotOf(KEY);
+  let callCount = 0;
+  const missed = await missedBy(async (cursor) => {
+    if (++callCount !== 2) return client.must("SCAN", cursor, "COUNT", 50);
+    await migrateSlot(sim, source, target, slot);
+    const reply = await client.must("SCAN", cursor, "COUNT", 50);
+    await migrateSlot(sim, target, source, slot);
+    return reply;
+  });
+  expect(missed).toEqual([]);
+});
+
+scenario("SCAN repeats no key after a master has taken a new epoch before the iteration", async (sim) => {
+  const { proxy, owner: target, other: source } = await startBoth(sim);
+  const client = await fill(sim, await proxy.connect());
+  for (let iteration = 0; iteration < 2; iteration++) {
+    let keyCount = 0;
+    await missedBy(async (cursor) => {
+      const reply = (await client.must("SCAN", cursor, "COUNT", 50)) as [string, string[]];
+      keyCount += reply[1].length;
+      return reply;
+    });
+    expect(keyCount).toBe(NAMES.length);
+    await migrateSlot(sim, source, target, slotOf(KEY));
+    await migrateSlot(sim, target, source, slotOf(KEY));
+    await sim.sleep(12_000);
+  }
+});
+
 scenario("a master that has restarted without its keys lists none for the proxy", async (sim) => {
   const {
     cluster,
