@@ -48,11 +48,13 @@ export async function runWithoutKeys(
 }
 
 /**
- * Returns a function that is true while no master's slots have changed. Returns undefined if two masters claim a
- * slot: the source of a migration still has the keys when the target takes over.
+ * Returns a function that is true while no master's slots have changed. Returns undefined if two masters have a
+ * slot's keys: the source of a migration shows them until shortly after it has learned that the target has taken over.
  */
 function takeCensus(masters: readonly EmbeddedNode[]): (() => boolean) | undefined {
-  const selves = masters.filter(({ isRunning }) => isRunning).map(({ cluster }) => cluster.state.myself);
+  const clusters = masters.filter(({ isRunning }) => isRunning).map(({ cluster }) => cluster);
+  if (clusters.some(({ showsLostKeys }) => showsLostKeys)) return undefined;
+  const selves = clusters.map(({ state }) => state.myself);
   const claims = selves.map(({ slots }) => slots.slice());
   const claimCount = selves.reduce((sum, { slotCount }) => sum + slotCount, 0);
   if (claimCount > countSlots(claims.reduce(unionOf, emptyBitmap()))) return undefined;

@@ -221,6 +221,10 @@ export class Cluster implements ClusterApi, NeededFiles {
     this.bus.feed({ type: "loaded" });
   }
 
+  get showsLostKeys(): boolean {
+    return this.parts.slotEffects.showsLostKeys;
+  }
+
   /** The role in the cluster state. It is known at start-up, before replication has started. */
   get isMaster(): boolean {
     return isMaster(this.state.myself);

@@ -51,6 +51,11 @@ export class SlotEffects {
 
   constructor(private readonly parts: SlotEffectsParts) {}
 
+  /** True while the keyspace may still show the keys of a slot that another master owns. */
+  get showsLostKeys(): boolean {
+    return this.#lost.size > 0 || this.#postponed.size > 0;
+  }
+
   get staleSlots(): ReadonlySet<number> {
     return this.parts.exportTracker.staleSlots;
   }

@@ -125,18 +125,21 @@ test("a script on a pinned database is refused only if it needs the other shards
 test("command() counts each key once while a slot changes its owner", async () => {
   await using pair = await startCluster({ masters: 2, replicas: 0 });
   await pair.command("SET", "b", 1);
-  const [source, target] = pair.nodes;
-  pair.delay(target!, source!, 50);
-  const move = { isDone: false };
-  const moved = pair
-    .reshard({ slots: [{ start: 3300, end: 3300 }], to: target! })
-    .finally(() => (move.isDone = true));
+  const [first, second] = pair.nodes;
+  pair.delay(second!, first!, 50);
   const counts = new Set<unknown>();
-  while (!move.isDone) {
-    counts.add(await pair.command("DBSIZE"));
-    await new Promise(setImmediate);
+  // The source shows the keys for one more event-loop iteration, which a single move rarely reveals.
+  for (let round = 0; round < 30; round++) {
+    const move = { isDone: false };
+    const moved = pair
+      .reshard({ slots: [{ start: 3300, end: 3300 }], to: round % 2 === 0 ? second! : first! })
+      .finally(() => (move.isDone = true));
+    while (!move.isDone) {
+      counts.add(await pair.command("DBSIZE"));
+      await new Promise(setImmediate);
+    }
+    await moved;
   }
-  await moved;
   expect([...counts]).toEqual([1]);
 });
 
