@@ -6,19 +6,21 @@
 //
 // Cursor 0 starts and ends an iteration.
 //
-// Phase 0 runs SCAN on one master after another, and covers the slots that have not moved since the start.
-// The cursor identifies a master by the master's lowest unmoved slot, and masters are scanned in the order of
-// those slots. If that slot moves away, the master comes later in the order and is scanned again from cursor 0. A master never moves to an earlier position, so no master is skipped.
+// Phase 0 runs SCAN on one master after another, and covers the slots that have not moved since the start. The
+// cursor identifies a master by its first slot that is not covered yet, and masters are scanned in the order of
+// those slots. If such a slot has moved, phase 0 ends there.
 //
-// Phase 1 lists the keys of each slot that has moved since the start, one slot at a time, at the slot's
-// current owner. A restart or a new epoch of a master counts as a move of its slots. To a proxy that is younger than
-// the iteration, all slots have moved. It sets the master's cursor to `LISTS_ALL`, so that an older proxy also lists them all.
+// Phase 1 lists keys one slot at a time, at the slot's current owner: those of each slot that has moved since the
+// start, and those of all slots from the one at which phase 0 has ended early. That slot plus 1 takes the place of the
+// master's cursor, because proxies learn of a move at different times, and the next proxy may not count it.
+//
+// A restart or a new epoch of a master counts as a move of its slots. To a proxy that is younger than the iteration,
+// all slots have moved.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 
 const SLOT_BITS = 14n;
 const START_TIME_BITS = 17n;
 const MASTER_CURSOR_SHIFT = 32n;
-const LISTS_ALL = 1n;
 
 export interface SlotScanPosition {
   /** Start time of the iteration, as Unix time in seconds. */
@@ -26,7 +28,7 @@ export interface SlotScanPosition {
   /** True in phase 1, which lists the moved slots from `slot` on. */
   readonly isListing: boolean;
   readonly slot: number;
-  /** The SCAN cursor of the master that owns `slot`. 0 is the start. */
+  /** In phase 0, the SCAN cursor of the master that owns `slot`, from 0. In phase 1, where phase 0 has ended early. */
   readonly masterCursor: bigint;
 }
 
@@ -44,40 +46,38 @@ const secondsOf = (ms: number): number => Math.floor(ms / 1000);
  * Returns true if the slot may have moved since the iteration started. A move in the same second as the start
  * counts as a move.
  */
-export const hasMoved = (
-  { movedAtMs }: SlotHistory<unknown>,
-  slot: number,
-  startedAtSeconds: number,
-): boolean => secondsOf(movedAtMs[slot]!) >= startedAtSeconds;
+const hasMoved = ({ movedAtMs }: SlotHistory<unknown>, slot: number, startedAtSeconds: number): boolean =>
+  secondsOf(movedAtMs[slot]!) >= startedAtSeconds;
 
-/**
- * Finds the next master to scan: the first master whose lowest unmoved slot is greater than `after`. Returns
- * that slot, or undefined if all masters have been scanned.
- */
-function nextSlot(
+/** Returns true if phase 1 must list the slot, even if its owner is the expected master. */
+export const mustList = (
   history: SlotHistory<unknown>,
-  startedAtSeconds: number,
-  after: number,
-): number | undefined {
-  const passed = new Set<unknown>([undefined]);
-  for (let slot = 0; slot < SLOT_COUNT; slot++) {
-    const master = history.masterOf(slot);
-    if (passed.has(master) || hasMoved(history, slot, startedAtSeconds)) continue;
-    if (slot > after) return slot;
-    passed.add(master);
-  }
-  return undefined;
+  { startedAtSeconds, masterCursor }: SlotScanPosition,
+  slot: number,
+): boolean => (masterCursor !== 0n && slot + 1 >= masterCursor) || hasMoved(history, slot, startedAtSeconds);
+
+/** Returns a position of phase 0 unchanged, or the start of phase 1 if the position's slot has moved. */
+function unlessMoved(history: SlotHistory<unknown>, position: SlotScanPosition): SlotScanPosition {
+  const { startedAtSeconds, slot } = position;
+  if (!hasMoved(history, slot, startedAtSeconds)) return position;
+  return { startedAtSeconds, isListing: true, slot: 0, masterCursor: BigInt(slot + 1) };
 }
 
+/** Finds the next master to scan. A master has been scanned if it has an unmoved slot up to `after`. */
 function positionAfter(
   history: SlotHistory<unknown>,
   startedAtSeconds: number,
   after: number,
 ): SlotScanPosition {
-  const slot = nextSlot(history, startedAtSeconds, after);
-  if (slot !== undefined) return { startedAtSeconds, isListing: false, slot, masterCursor: 0n };
-  const haveAllMoved = nextSlot(history, startedAtSeconds, -1) === undefined;
-  return { startedAtSeconds, isListing: true, slot: 0, masterCursor: haveAllMoved ? LISTS_ALL : 0n };
+  const scanned = new Set<unknown>([undefined]);
+  for (let slot = 0; slot < SLOT_COUNT; slot++) {
+    const master = history.masterOf(slot);
+    if (scanned.has(master)) continue;
+    if (slot > after)
+      return unlessMoved(history, { startedAtSeconds, isListing: false, slot, masterCursor: 0n });
+    if (!hasMoved(history, slot, startedAtSeconds)) scanned.add(master);
+  }
+  return { startedAtSeconds, isListing: true, slot: 0, masterCursor: 0n };
 }
 
 /** Decodes a client's cursor into the position at which the iteration continues. */
@@ -92,11 +92,8 @@ export function slotPositionAt(
   const isListing = ((cursor >> SLOT_BITS) & 1n) === 1n;
   const encodedStart = BigInt.asUintN(Number(START_TIME_BITS), cursor >> (SLOT_BITS + 1n));
   const startedAtSeconds = now - Number(BigInt.asUintN(Number(START_TIME_BITS), BigInt(now) - encodedStart));
-  if (!isListing && hasMoved(history, slot, startedAtSeconds))
-    return positionAfter(history, startedAtSeconds, slot);
-  const masterCursor = cursor >> MASTER_CURSOR_SHIFT;
-  const listsAll = isListing && masterCursor === LISTS_ALL;
-  return { startedAtSeconds: listsAll ? 0 : startedAtSeconds, isListing, slot, masterCursor };
+  const position = { startedAtSeconds, isListing, slot, masterCursor: cursor >> MASTER_CURSOR_SHIFT };
+  return isListing ? position : unlessMoved(history, position);
 }
 
 /**
@@ -108,11 +105,9 @@ export function cursorAfter(
   masterCursor: bigint,
   history: SlotHistory<unknown>,
 ): bigint {
-  return cursorOf(
-    masterCursor === 0n
-      ? positionAfter(history, position.startedAtSeconds, position.slot)
-      : { ...position, masterCursor },
-  );
+  const next = unlessMoved(history, { ...position, masterCursor });
+  const isMasterDone = !next.isListing && masterCursor === 0n;
+  return cursorOf(isMasterDone ? positionAfter(history, position.startedAtSeconds, position.slot) : next);
 }
 
 export function cursorOf({ startedAtSeconds, isListing, slot, masterCursor }: SlotScanPosition): bigint {

@@ -18,7 +18,7 @@ import {
   cursorAfter,
   cursorOf,
   hasKeptSlot,
-  hasMoved,
+  mustList,
   type OwnSlots,
   readOwnSlots,
   type SlotHistory,
@@ -58,7 +58,15 @@ export function scan(router: ShardRouter, args: Args): void {
     const stop = slotPositionAt(cursor, slots, nowMs());
     if (cursor === 0n) readEpochs(router.set, stop);
     if (stop.isListing) return listMoved(router, args, slots, stop);
-    return step(router, args, stop.slot, stop.masterCursor, (local) => cursorAfter(stop, local, slots));
+    const synced = syncSlotMap(router.set, stop);
+    return step(
+      router,
+      args,
+      stop.slot,
+      stop.masterCursor,
+      (local) => cursorAfter(stop, local, slots),
+      synced,
+    );
   }
   const order = orderOf(shards);
   const stop = order.positionAt(cursor);
@@ -85,6 +93,21 @@ function readEpochs(set: ShardSet, { startedAtSeconds }: SlotScanPosition): void
     );
 }
 
+const lastSyncs = new WeakMap<ShardSet, { readonly atMs: number; readonly done: Promise<void> }>();
+
+/**
+ * Resolves once the slot map is no older than the iteration. With an older map, this proxy and the next could mean
+ * different masters by the slot in the cursor.
+ */
+function syncSlotMap(set: ShardSet, { startedAtSeconds }: SlotScanPosition): Promise<void> {
+  const [last, atMs] = [lastSyncs.get(set), nowMs()];
+  // The clock may have been set back.
+  if (last !== undefined && last.atMs >= startedAtSeconds * 1000 && last.atMs <= atMs) return last.done;
+  const done = set.redirects!.syncMasters();
+  lastSyncs.set(set, { atMs, done });
+  return done;
+}
+
 const orderOf = (shards: readonly ProxyShard[]): ShardOrder =>
   new ShardOrder(
     shards.map(({ name, address, runId = "" }) => ({
@@ -96,6 +119,7 @@ const orderOf = (shards: readonly ProxyShard[]): ShardOrder =>
 /**
  * Runs one SCAN call on the shard of a partition.
  * @param after converts the shard's next cursor to the client's cursor
+ * @param ready resolves once `after` may be called
  */
 function step(
   { client, links, set }: ShardRouter,
@@ -103,6 +127,7 @@ function step(
   partition: number,
   local: bigint,
   after: (local: bigint) => bigint,
+  ready?: Promise<void>,
 ): void {
   const words = wordsOf(args);
   words[1] = bytesOf(String(local));
@@ -111,6 +136,7 @@ function step(
     client.replies.reserve(),
     queryOn(link, words).then(async (reply) => {
       await checkProcess(set, shard, link);
+      await ready;
       return withCursor(reply, after);
     }),
   );
@@ -191,8 +217,7 @@ async function movedKeys(
       if (owner === undefined) continue;
       const { shard, local } = owner;
       const to = local.migrating.get(slot);
-      if (shard === slots.masterOf(slot) && to === undefined && !hasMoved(slots, slot, stop.startedAtSeconds))
-        continue;
+      if (shard === slots.masterOf(slot) && to === undefined && !mustList(slots, stop, slot)) continue;
       const target = to === undefined ? undefined : redirects?.followRedirect(`ASK ${slot} ${to}`)?.shard;
       listings.push(keysOf(slot, [shard, target]));
       listed.set(slot, owner);

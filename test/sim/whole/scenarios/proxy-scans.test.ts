@@ -1,6 +1,6 @@
 // Tests that a scan of database 0 misses nothing if another process continues it.
 import { expect } from "bun:test";
-import { slotOf } from "../../../support/load/slots.ts";
+import { slotOf, tagsFor } from "../../../support/load/slots.ts";
 import type { Argument, Plain } from "../../../support/resp.ts";
 import type { Simulation } from "../../io/simulation.ts";
 import { type Connection, PORT } from "../connection.ts";
@@ -137,6 +137,26 @@ scenario("SCAN lists a slot that leaves and returns between two refreshes of the
     await migrateSlot(sim, target, source, slot);
     return reply;
   });
+  expect(missed).toEqual([]);
+});
+
+scenario("SCAN misses nothing if it begins on a proxy with an outdated slot map", async (sim) => {
+  const { cluster, proxy, owner: second, other: first } = await startBoth(sim);
+  await migrateSlot(sim, first, second, slotOf(KEY));
+  const late = await ProxyServer.start(sim, cluster.servers, {}, 2);
+  const [client, lateClient] = [await proxy.connect(), await late.connect()];
+  const [tag] = tagsFor([slotOf(KEY) + 1]); // the first master's cursor is then beyond the second master's keys
+  await client.must("MSET", ...NAMES.flatMap((name) => [`{${tag}}${name}`, 1]));
+  await fill(sim, client);
+  await sim.sleep(2500); // until just after the periodic refresh
+  // The masters swap their places in the order of the scan.
+  await migrateSlot(sim, first, second, 0);
+  await missedBy((cursor) => client.must("SCAN", cursor, "COUNT", 5000));
+  await client.must("GET", ""); // in slot 0
+  await sim.sleep(2000);
+  const missed = await missedBy((cursor) =>
+    (cursor === "0" ? lateClient : client).must("SCAN", cursor, "COUNT", 500),
+  );
   expect(missed).toEqual([]);
 });
 

@@ -4,7 +4,7 @@ import { SLOT_COUNT } from "../../../../assembly/abi.ts";
 import {
   cursorAfter,
   cursorOf,
-  hasMoved,
+  mustList,
   readOwnSlots,
   slotPositionAt,
 } from "../../../../src/proxy/routing/slot-scan.ts";
@@ -71,9 +71,7 @@ test("SCAN returns every key while slots move, and lists keys by slot only if sl
         nowMs += STEP_MS;
         const stop = slotPositionAt(cursor, model, nowMs);
         if (stop.isListing) {
-          const moved = [...model.owners.keys()].filter((slot) =>
-            hasMoved(model, slot, stop.startedAtSeconds),
-          );
+          const moved = [...model.owners.keys()].filter((slot) => mustList(model, stop, slot));
           const next = moved.filter((slot) => slot >= stop.slot).slice(0, 500);
           for (const slot of next) seen.add(slot);
           listed += next.length;
@@ -88,6 +86,29 @@ test("SCAN returns every key while slots move, and lists keys by slot only if sl
       expect(cursor).toBe(0n);
       expect(seen.size).toBe(SLOT_COUNT);
       if (moves === 0) expect(listed).toBe(0);
+    }
+  });
+});
+
+test("SCAN returns every key if only one of two proxies counts a master's slots as moved", async () => {
+  await seeded((random) => {
+    for (let round = 0; round < 20; round++) {
+      const model = new Model(random);
+      const master = model.masterOf(random.below(SLOT_COUNT));
+      const movedAtMs = Float64Array.from(model.owners, (owner) => (owner === master ? NOW_MS : 0));
+      const views = [model, { masterOf: model.masterOf, movedAtMs }];
+      const seen = new Set<number>();
+      let cursor = 0n;
+      do {
+        const view = random.pick(views);
+        const stop = slotPositionAt(cursor, view, NOW_MS);
+        if (stop.isListing) {
+          for (const slot of model.owners.keys()) if (mustList(view, stop, slot)) seen.add(slot);
+          break;
+        }
+        cursor = cursorAfter(stop, model.scan(view.masterOf(stop.slot), stop.masterCursor, seen), view);
+      } while (cursor !== 0n);
+      expect(seen.size).toBe(SLOT_COUNT);
     }
   });
 });
