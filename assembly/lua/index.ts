@@ -1,5 +1,5 @@
-// Routines that src/tooling/lua/link.ts links into the Lua interpreter. They must not use globals, static data
-// or the function table, because only their code is linked.
+// Routines that src/tooling/lua/link.ts links into the Lua interpreter. They may use static data and
+// globals with constant initial values, but neither the function table nor managed objects.
 //
 // An export with the name of a function of the interpreter replaces that function.
 export { reallocate, resize as luaM_realloc_ } from "./allocator";

@@ -1,5 +1,5 @@
-// The functions of the Lua interpreter that the routines call. src/tooling/lua/link.ts has their indexes. If a
-// routine replaces a function, the import refers to the original.
+// The functions of the Lua interpreter that the routines call. src/tooling/lua/link.ts finds an exported function by
+// its name, and lists the indexes of the others. If a routine replaces a function, the import refers to the original.
 export declare function runHostFunction(L: usize, index: u32): i32;
 export declare function lua_isnumber(L: usize, index: i32): bool;
 export declare function lua_tonumber(L: usize, index: i32): f64;

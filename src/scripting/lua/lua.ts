@@ -26,8 +26,8 @@ import { COPY_OVERRUN_BYTES, copyWords, type MemoryViews } from "./word-copy.ts"
 export type HostFunction = (L: Pointer, lua: Lua) => number;
 
 /**
- * Size of the C stack. Recursive C code (pattern matching, sorting, the parser) needs far more than the
- * module's 64 KiB.
+ * Size of the C stack, for recursive C code (pattern matching, sorting, the parser). The module's original stack contains
+ * the static data of assembly/lua.
  */
 const C_STACK_BYTES = 1 << 20;
 

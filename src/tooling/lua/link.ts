@@ -1,15 +1,21 @@
 // Links the routines of assembly/lua into the binary of the Lua interpreter. In one module, calls between the
 // two are direct, and a routine can replace a function of the interpreter.
+//
+// The routines keep their globals and their static data. The data starts at the `memoryBase` of the `lua` target in
+// asconfig.json. That address is at the far end of the interpreter's original 4 MiB C stack, which `Lua` replaces at
+// start-up.
 import { Buffer } from "node:buffer";
 import {
   appendEntries,
   bodiesOf,
   CODE_SECTION,
   codeSection,
-  Cursor,
+  countOf,
+  type Cursor,
   encoded,
   entriesOf,
-  redirectCalls,
+  GLOBAL_SECTION,
+  relocate,
   rewriteSections,
   sectionOf,
   sized,
@@ -19,19 +25,20 @@ const TYPE_SECTION = 1;
 const IMPORT_SECTION = 2;
 const FUNCTION_SECTION = 3;
 const EXPORT_SECTION = 7;
+const START_SECTION = 8;
+const DATA_SECTION = 11;
 /** The kind of an import or an export. */
 const FUNCTION = 0;
 
 /** Number of functions that the interpreter imports. They precede its own functions in the index space. */
 const IMPORTED_FUNCTIONS = 27;
 
-/** The functions that the routines call or replace, and their indexes in the interpreter's code section. */
-const FUNCTIONS: Readonly<Record<string, number>> = {
+/**
+ * The functions that the routines call or replace and that the interpreter does not export, with their indexes in its
+ * code section.
+ */
+const INTERNAL_FUNCTIONS: Readonly<Record<string, number>> = {
   runHostFunction: 14 - IMPORTED_FUNCTIONS, // the import `environ_get`
-  lua_isnumber: 14,
-  lua_tonumber: 20,
-  lua_pushnil: 29,
-  lua_pushnumber: 30,
   luaD_throw: 204,
   luaC_step: 226,
   luaM_realloc_: 303,
@@ -44,9 +51,6 @@ const FUNCTIONS: Readonly<Record<string, number>> = {
   str_sub: 382,
   memcpy: 433,
   sprintf: 471,
-  malloc: 510,
-  free: 511,
-  realloc: 513,
 };
 
 /**
@@ -60,16 +64,19 @@ export function link(
   patch: (body: Uint8Array, index: number) => Uint8Array,
   adapt: (body: Uint8Array) => Uint8Array,
 ): Uint8Array<ArrayBuffer> {
+  if (sectionOf(routines, START_SECTION) !== undefined)
+    throw new Error("a global of the Lua routines has an initial value that is not a constant");
   const bodies = bodiesOf(interpreter).map(patch);
+  const known = placesByName(interpreter);
   const imported = entriesOf(routines, IMPORT_SECTION, readImport).filter((name) => name !== undefined);
   const own = bodiesOf(routines);
   // By function index in the routines' module, the function's place in `bodies`. The imports come first.
-  const places = [...imported.map(placeOf), ...own.map((_, i) => bodies.length + i)];
+  const places = [...imported.map((name) => placeOf(known, name)), ...own.map((_, i) => bodies.length + i)];
   const exports: Uint8Array[] = [];
   for (const { name, kind, index } of entriesOf(routines, EXPORT_SECTION, readExport)) {
     if (kind !== FUNCTION) continue;
     const appended = places[index]!;
-    const replaced = FUNCTIONS[name];
+    const replaced = known.get(name);
     if (replaced === undefined) {
       const target = encoded(IMPORTED_FUNCTIONS + appended);
       exports.push(Buffer.concat([sized(Buffer.from(name)), Uint8Array.of(FUNCTION), target]));
@@ -79,12 +86,13 @@ export function link(
     if (places.includes(replaced)) places[places.indexOf(replaced)] = appended;
     places[index] = replaced;
   }
+  const firstGlobal = countOf(interpreter, GLOBAL_SECTION);
   for (const [i, body] of own.entries())
     bodies[places[imported.length + i]!] = adapt(
-      redirectCalls(body, (at) => IMPORTED_FUNCTIONS + places[at]!),
+      relocate(body, (at) => IMPORTED_FUNCTIONS + places[at]!, firstGlobal),
     );
 
-  const typeCount = new Cursor(sectionOf(interpreter, TYPE_SECTION)).number();
+  const typeCount = countOf(interpreter, TYPE_SECTION);
   const types = entriesOf(routines, TYPE_SECTION, (cursor) =>
     Buffer.concat([Uint8Array.of(cursor.byte()), sized(cursor.sized()), sized(cursor.sized())]),
   );
@@ -92,13 +100,23 @@ export function link(
   return rewriteSections(interpreter, {
     [TYPE_SECTION]: (section) => appendEntries(section, types),
     [FUNCTION_SECTION]: (section) => appendEntries(section, functions),
+    [GLOBAL_SECTION]: (section) => appendEntries(section, entriesOf(routines, GLOBAL_SECTION, readGlobal)),
     [EXPORT_SECTION]: (section) => appendEntries(section, exports),
     [CODE_SECTION]: () => codeSection(bodies),
+    [DATA_SECTION]: (section) => appendEntries(section, entriesOf(routines, DATA_SECTION, readSegment)),
   });
 }
 
-function placeOf(name: string): number {
-  const place = FUNCTIONS[name];
+/** Returns the code section index of each function of the interpreter that has a name. */
+function placesByName(interpreter: Uint8Array): Map<string, number> {
+  const known = new Map(Object.entries(INTERNAL_FUNCTIONS));
+  for (const { name, kind, index } of entriesOf(interpreter, EXPORT_SECTION, readExport))
+    if (kind === FUNCTION) known.set(name, index - IMPORTED_FUNCTIONS);
+  return known;
+}
+
+function placeOf(known: ReadonlyMap<string, number>, name: string): number {
+  const place = known.get(name);
   if (place === undefined) throw new Error(`a Lua routine imports ${name}, whose index is unknown`);
   return place;
 }
@@ -116,4 +134,14 @@ function readImport(cursor: Cursor): string | undefined {
 
 function readExport(cursor: Cursor): { name: string; kind: number; index: number } {
   return { name: Buffer.from(cursor.sized()).toString(), kind: cursor.byte(), index: cursor.number() };
+}
+
+function readGlobal(cursor: Cursor): Uint8Array {
+  const [type, isMutable] = [cursor.byte(), cursor.byte()];
+  return Buffer.concat([Uint8Array.of(type, isMutable), cursor.expression()]);
+}
+
+/** Reads a data segment: its memory, its address and its bytes. */
+function readSegment(cursor: Cursor): Uint8Array {
+  return Buffer.concat([Uint8Array.of(cursor.byte()), cursor.expression(), sized(cursor.sized())]);
 }

@@ -9,6 +9,12 @@ export const CODE_SECTION = 10;
 const HEADER_BYTES = 8;
 const LOOP = 0x03;
 const CALL = 0x10;
+const CALL_INDIRECT = 0x11;
+const GLOBAL_GET = 0x23;
+const GLOBAL_SET = 0x24;
+const END = 0x0b;
+const BULK_PREFIX = 0xfc;
+const SIMD_PREFIX = 0xfd;
 
 export class Cursor {
   at = 0;
@@ -37,7 +43,19 @@ export class Cursor {
   sized(): Uint8Array {
     const length = this.number();
     this.at += length;
-    return this.bytes.subarray(this.at - length, this.at);
+    return this.since(this.at - length);
+  }
+
+  /** Returns the bytes from `start` up to the cursor. */
+  since(start: number): Uint8Array {
+    return this.bytes.subarray(start, this.at);
+  }
+
+  /** Reads a constant expression, such as the initial value of a global. */
+  expression(): Uint8Array {
+    const start = this.at;
+    for (let opcode = this.byte(); opcode !== END; opcode = this.byte()) skipImmediates(this, opcode);
+    return this.since(start);
   }
 }
 
@@ -52,13 +70,17 @@ export function encoded(value: number): Uint8Array {
 /** Returns the bytes, preceded by their length. */
 export const sized = (bytes: Uint8Array): Uint8Array => Buffer.concat([encoded(bytes.length), bytes]);
 
-/** Returns the content of a section, which must exist. */
-export function sectionOf(module: Uint8Array, id: number): Uint8Array {
+/** Returns the content of a section, or undefined if the module has no such section. */
+export function sectionOf(module: Uint8Array, id: number): Uint8Array | undefined {
   const cursor = new Cursor(module);
   for (cursor.at = HEADER_BYTES; !cursor.isAtEnd; cursor.sized())
     if (cursor.byte() === id) return cursor.sized();
-  throw new Error(`the WebAssembly module has no section ${id}`);
+  return undefined;
 }
+
+/** Returns the number of entries in a section. */
+export const countOf = (module: Uint8Array, id: number): number =>
+  new Cursor(sectionOf(module, id) ?? encoded(0)).number();
 
 /** Returns the function bodies of a module. Imported functions have none. */
 export const bodiesOf = (module: Uint8Array): Uint8Array[] =>
@@ -66,7 +88,7 @@ export const bodiesOf = (module: Uint8Array): Uint8Array[] =>
 
 /** Returns the entries of a section. `read` consumes one entry. */
 export function entriesOf<T>(module: Uint8Array, id: number, read: (cursor: Cursor) => T): T[] {
-  const cursor = new Cursor(sectionOf(module, id));
+  const cursor = new Cursor(sectionOf(module, id) ?? encoded(0));
   return Array.from({ length: cursor.number() }, () => read(cursor));
 }
 
@@ -99,19 +121,34 @@ export const codeSection = (bodies: readonly Uint8Array[]): Uint8Array =>
 
 /** Returns a function body in which every iteration of every loop starts with `code`. */
 export function prefixLoops(body: Uint8Array, code: Uint8Array): Uint8Array {
-  return rewriteOperands(body, LOOP, (blockType) => Buffer.concat([blockType, code]));
+  return rewriteOperands(body, { [LOOP]: (blockType) => Buffer.concat([blockType, code]) });
 }
 
-/** Returns a function body in which each call goes to the function index that `targetOf` returns. */
-export function redirectCalls(body: Uint8Array, targetOf: (index: number) => number): Uint8Array {
-  return rewriteOperands(body, CALL, (index) => encoded(targetOf(new Cursor(index).number())));
+/**
+ * Returns a function body with the indexes of another module.
+ * @param functionOf maps the index of a called function
+ * @param firstGlobal the new index of global 0
+ */
+export function relocate(
+  body: Uint8Array,
+  functionOf: (index: number) => number,
+  firstGlobal: number,
+): Uint8Array {
+  const moveGlobal = (index: Uint8Array): Uint8Array => encoded(firstGlobal + new Cursor(index).number());
+  return rewriteOperands(body, {
+    [CALL]: (index) => encoded(functionOf(new Cursor(index).number())),
+    [GLOBAL_GET]: moveGlobal,
+    [GLOBAL_SET]: moveGlobal,
+    [CALL_INDIRECT]: () => {
+      throw new Error("cannot relocate a call through the function table");
+    },
+  });
 }
 
-/** Replaces the immediate operands of every instruction with the opcode `wanted`. */
+/** Replaces the immediate operands of instructions. `changes` is keyed by opcode. */
 function rewriteOperands(
   body: Uint8Array,
-  wanted: number,
-  change: (operands: Uint8Array) => Uint8Array,
+  changes: Readonly<Record<number, (operands: Uint8Array) => Uint8Array>>,
 ): Uint8Array {
   const cursor = new Cursor(body);
   for (let left = cursor.number() * 2; left > 0; left--) cursor.number(); // locals: count and type
@@ -121,19 +158,22 @@ function rewriteOperands(
     const opcode = cursor.byte();
     const operandsAt = cursor.at;
     skipImmediates(cursor, opcode);
-    if (opcode !== wanted) continue;
-    parts.push(body.subarray(copied, operandsAt), change(body.subarray(operandsAt, cursor.at)));
+    const change = changes[opcode];
+    if (change === undefined) continue;
+    parts.push(body.subarray(copied, operandsAt), change(cursor.since(operandsAt)));
     copied = cursor.at;
   }
   return copied === 0 ? body : Buffer.concat([...parts, body.subarray(copied)]);
 }
 
 /**
- * Skips the immediate operands of an instruction. Supports WebAssembly 1.0 and the sign-extension
- * instructions.
+ * Skips the immediate operands of an instruction. Supports WebAssembly 1.0, sign extension, saturating conversions,
+ * `memory.copy`, `memory.fill` and SIMD.
  */
 export function skipImmediates(cursor: Cursor, opcode: number): void {
   let numbers = 0;
+  if (opcode === BULK_PREFIX) return skipBulk(cursor);
+  if (opcode === SIMD_PREFIX) return skipSimd(cursor);
   if (opcode > 0xc4) throw new Error(`unsupported WebAssembly opcode ${opcode}`);
   if (opcode > 0x44) return; // numeric instructions
   if (opcode >= 0x43)
@@ -150,4 +190,21 @@ export function skipImmediates(cursor: Cursor, opcode: number): void {
     numbers = 1; // block, loop, if
   else if (opcode === 0x0c || opcode === 0x0d || opcode === 0x10) numbers = 1; // br, br_if, call
   for (; numbers > 0; numbers--) cursor.number();
+}
+
+function skipBulk(cursor: Cursor): void {
+  const operation = cursor.number();
+  if (operation === 10)
+    cursor.at += 2; // memory.copy
+  else if (operation === 11)
+    cursor.at++; // memory.fill
+  else if (operation > 7) throw new Error(`unsupported WebAssembly opcode ${BULK_PREFIX} ${operation}`);
+}
+
+function skipSimd(cursor: Cursor): void {
+  const operation = cursor.number();
+  const hasAddress = operation <= 11 || (operation >= 84 && operation <= 93);
+  if (hasAddress) for (let i = 0; i < 2; i++) cursor.number();
+  if (operation === 12 || operation === 13) cursor.at += 16; // v128.const, i8x16.shuffle
+  if ((operation >= 21 && operation <= 34) || (operation >= 84 && operation <= 91)) cursor.at++; // a lane
 }

@@ -16,19 +16,11 @@ import {
 
 const EXPORT_SECTION = 7;
 const [LOOP, GLOBAL_GET, GLOBAL_SET, I32_CONST, I32_ADD, I32_SHR_U] = [0x03, 0x23, 0x24, 0x41, 0x6a, 0x76];
-const [BULK_PREFIX, SIMD_PREFIX] = [0xfc, 0xfd];
+const BULK_PREFIX = 0xfc;
 const [MEMORY_COPY, MEMORY_FILL] = [10, 11];
 /** A mutable i32 that starts at 0. */
 const ZERO_GLOBAL = Uint8Array.of(0x7f, 0x01, I32_CONST, 0, 0x0b);
 const COUNTER_NAME = "work";
-
-function skipSimd(cursor: Cursor): void {
-  const operation = cursor.number();
-  const hasAddress = operation <= 11 || (operation >= 84 && operation <= 93);
-  if (hasAddress) for (let i = 0; i < 2; i++) cursor.number();
-  if (operation === 12 || operation === 13) cursor.at += 16; // v128.const, i8x16.shuffle
-  if ((operation >= 21 && operation <= 34) || (operation >= 84 && operation <= 91)) cursor.at++; // a lane
-}
 
 /** @param counter the index of the counter's global. The next global is scratch space. */
 function meterBody(body: Uint8Array, counter: number): Uint8Array {
@@ -48,18 +40,10 @@ function meterBody(body: Uint8Array, counter: number): Uint8Array {
   while (!cursor.isAtEnd) {
     const start = cursor.at;
     const opcode = cursor.byte();
-    if (opcode === SIMD_PREFIX) {
-      skipSimd(cursor);
-    } else if (opcode === BULK_PREFIX) {
-      const operation = cursor.number();
-      if (operation === MEMORY_COPY || operation === MEMORY_FILL) {
-        cursor.at += operation === MEMORY_COPY ? 2 : 1;
-        insert(start, countBytes);
-      }
-    } else {
-      skipImmediates(cursor, opcode);
-      if (opcode === LOOP) insert(cursor.at, countIteration);
-    }
+    const operation = opcode === BULK_PREFIX ? body[cursor.at] : undefined;
+    skipImmediates(cursor, opcode);
+    if (opcode === LOOP) insert(cursor.at, countIteration);
+    else if (operation === MEMORY_COPY || operation === MEMORY_FILL) insert(start, countBytes);
   }
   return Buffer.concat([...parts, body.subarray(copied)]);
 }
