@@ -101,7 +101,7 @@ function isSpace(byte: u32): bool {
  * Parses the longest valid number at `at` into `parsedDouble`. Returns the address after it, or `at` if there
  * is no number.
  */
-function readDouble(at: usize, end: usize): usize {
+export function readDouble(at: usize, end: usize): usize {
   parsedDouble = 0;
   isOutOfRange = false;
   if (at == end) return at;

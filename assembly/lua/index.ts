@@ -3,6 +3,10 @@
 //
 // An export with the name of a function of the interpreter replaces that function.
 export { reallocate, resize as luaM_realloc_ } from "./allocator";
+export { decode as decodeJson } from "./codecs/json/decode";
+export { encode as encodeJson } from "./codecs/json/encode";
+export { pack } from "./codecs/msgpack/encode";
+export { unpack, unpackLimit, unpackOne } from "./codecs/msgpack/unpack";
 export { callHook, callHost } from "./host";
 export {
   byte as str_byte,
@@ -11,5 +15,5 @@ export {
   match as str_match,
   sub as str_sub,
 } from "./library";
-export { formatNumber as sprintf, parseNumber as luaO_str2d, writeNumber } from "./numbers";
+export { formatNumber as sprintf, parseNumber as luaO_str2d } from "./numbers";
 export { intern as luaS_newlstr, storeString } from "./strings";

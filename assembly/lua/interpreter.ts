@@ -18,3 +18,22 @@ export declare function sprintf(output: usize, format: usize, args: usize): void
 export declare function malloc(size: usize): usize;
 export declare function free(block: usize): void;
 export declare function realloc(block: usize, size: usize): usize;
+
+export declare function lua_checkstack(L: usize, slots: i32): bool;
+export declare function lua_concat(L: usize, count: i32): void;
+export declare function lua_createtable(L: usize, arraySize: i32, nodeCount: i32): void;
+export declare function lua_error(L: usize): i32;
+export declare function lua_insert(L: usize, index: i32): void;
+export declare function lua_pushboolean(L: usize, value: bool): void;
+export declare function lua_pushlightuserdata(L: usize, pointer: usize): void;
+export declare function lua_pushlstring(L: usize, bytes: usize, length: usize): void;
+export declare function lua_rawset(L: usize, index: i32): void;
+export declare function lua_rawseti(L: usize, index: i32, key: i32): void;
+export declare function lua_settop(L: usize, index: i32): void;
+export declare function lua_typename(L: usize, type: i32): usize;
+export declare function luaH_get(table: usize, key: usize): usize;
+export declare function luaL_argerror(L: usize, argument: i32, text: usize): i32;
+export declare function luaL_checklstring(L: usize, argument: i32, length: usize): usize;
+export declare function luaL_checknumber(L: usize, argument: i32): f64;
+export declare function luaL_optnumber(L: usize, argument: i32, fallback: f64): f64;
+export declare function luaL_where(L: usize, level: i32): void;

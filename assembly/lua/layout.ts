@@ -6,7 +6,10 @@
 //   TString       0 next in bucket | 4 type | 5 colour | 6 reserved word | 8 hash | 12 length | 16 bytes, NUL
 //   Table         5 colour | 12 array part | 24 next to mark
 //   CClosure      7 upvalue count | 24 upvalues
+//   Udata         24 block
 //   TValue        0 content | 8 type
+//
+// codecs/values.ts has overlays for TValue, Node and Table.
 
 export const TOP: usize = 8;
 export const BASE: usize = 12;
@@ -33,5 +36,8 @@ export const NEXT_TO_MARK: usize = 24;
 export const UPVALUE_COUNT: usize = 7;
 export const UPVALUES: usize = 24;
 
+export const USERDATA_BLOCK: usize = 24;
+
+export const NODE_BYTES: usize = 32;
 export const VALUE_BYTES: usize = 16;
 export const VALUE_TYPE: usize = 8;

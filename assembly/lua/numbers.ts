@@ -56,7 +56,7 @@ export function formatNumber(output: usize, format: usize, args: usize): void {
  * Writes a number in Lua's format, `%.14g`, and a NUL. Returns the number's length, which is at most 20. Returns 0 if
  * the number may need an exponent, or exact arithmetic for rounding.
  */
-export function writeNumber(output: usize, value: f64): usize {
+function writeNumber(output: usize, value: f64): usize {
   const size = abs(value);
   let scaled = size;
   let decimals: usize = 0;

@@ -42,9 +42,14 @@ export function storeString(L: usize, table: usize, index: usize, bytes: usize, 
   const value = load<usize>(table, At.ARRAY) + index * At.VALUE_BYTES;
   store<usize>(value, intern(L, bytes, length));
   store<u32>(value, LUA_TSTRING, At.VALUE_TYPE);
+  markAgain(L, table);
+}
+
+/** The write barrier for a table. If the collector has already marked the table's contents, it must do so again. */
+export function markAgain(L: usize, table: usize): void {
   const colour = <u32>load<u8>(table, At.COLOUR);
   if ((colour & BLACK) == 0) return;
-  // The collector has already marked the table's contents, and must do so again.
+  const global = load<usize>(L, At.GLOBAL);
   store<u8>(table, colour & ~BLACK, At.COLOUR);
   store<usize>(table, load<usize>(global, At.MARK_AGAIN), At.NEXT_TO_MARK);
   store<usize>(global, table, At.MARK_AGAIN);

@@ -1,4 +1,4 @@
-// Argument helpers for the Lua libraries (cjson, cmsgpack, struct). The conversions from double to integer
+// Argument helpers for the Lua libraries (cjson, struct). The conversions from double to integer
 // match C casts on x86-64, including the results for out-of-range values.
 import { bytesOf } from "../../resp/byte-text.ts";
 import type { Pointer } from "../lua/c-api.ts";

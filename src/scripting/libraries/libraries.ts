@@ -4,8 +4,8 @@
 import { LUA_GLOBALSINDEX, type Pointer } from "../lua/c-api.ts";
 import type { HostFunction, Lua } from "../lua/lua.ts";
 import { bitFunctions } from "./bit.ts";
-import { jsonLibrary } from "./json/library.ts";
-import { MSGPACK_METADATA, msgpackFunctions } from "./msgpack/library.ts";
+import { jsonLibrary } from "./json.ts";
+import { pushMsgpackLibrary } from "./msgpack.ts";
 import { Output } from "./output.ts";
 import { structFunctions } from "./struct/library.ts";
 import { Values } from "./values.ts";
@@ -14,23 +14,15 @@ import { Values } from "./values.ts";
 export function openLibraries(lua: Lua, L: Pointer): void {
   const { api } = lua;
   const values = new Values(lua);
-  const output = new Output(lua);
-  const open = (
-    name: string,
-    functions: Record<string, HostFunction>,
-    metadata: Record<string, string> = {},
-  ): void => {
+  const open = (name: string, functions: Record<string, HostFunction>): void => {
     api.lua_createtable(L, 0, 0);
     for (const [field, run] of Object.entries(functions)) lua.register(L, field, run);
-    for (const [field, text] of Object.entries(metadata)) {
-      lua.pushText(L, text);
-      api.lua_setfield(L, -2, lua.name(field));
-    }
     api.lua_setfield(L, LUA_GLOBALSINDEX, lua.name(name));
   };
-  jsonLibrary(lua, values, output)(L);
+  jsonLibrary(lua)(L);
   api.lua_setfield(L, LUA_GLOBALSINDEX, lua.name("cjson"));
-  open("struct", structFunctions(lua, values, output));
-  open("cmsgpack", msgpackFunctions(lua, values, output), MSGPACK_METADATA);
+  open("struct", structFunctions(lua, values, new Output(lua)));
+  pushMsgpackLibrary(lua, L);
+  api.lua_setfield(L, LUA_GLOBALSINDEX, lua.name("cmsgpack"));
   open("bit", bitFunctions(lua, values));
 }

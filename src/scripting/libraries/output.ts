@@ -1,4 +1,4 @@
-// A growable output buffer for cjson, cmsgpack and struct. The buffer is allocated in Lua's memory, so
+// A growable output buffer for `struct.pack`. The buffer is allocated in Lua's memory, so
 // strings are copied within that memory and Lua can create the result string without an intermediate copy.
 import { copyBytes } from "../../resp/copies.ts";
 import type { Pointer } from "../lua/c-api.ts";
@@ -6,14 +6,9 @@ import { LuaError } from "../lua/lua-error.ts";
 import type { Lua } from "../lua/lua.ts";
 
 const INITIAL_SIZE = 4096;
-/** The space that `writeNumber` needs. */
-const NUMBER_BYTES = 21;
 /** A buffer larger than this is freed after use. */
 const MAX_RETAINED_SIZE = 256 * 1024;
-/**
- * Maximum output length, equal to Redis's maximum string length. Without a limit, encoding tables that
- * reference each other could exhaust memory.
- */
+/** Maximum output length, equal to Redis's maximum string length. */
 const MAX_LENGTH = 512 * 1024 * 1024;
 
 export class Output {
@@ -35,15 +30,6 @@ export class Output {
     this.#size = 0;
   }
 
-  /** Address of the first byte. Any write may move the buffer. */
-  get start(): Pointer {
-    return this.#start;
-  }
-
-  get length(): number {
-    return this.#length;
-  }
-
   /** Pushes the contents as a Lua string and empties the buffer. */
   push(L: Pointer): void {
     this.lua.api.lua_pushlstring(L, this.#start, this.#length);
@@ -55,35 +41,15 @@ export class Output {
     this.lua.bytes[at] = byte;
   }
 
-  /** Appends Latin-1 text, one byte per character. */
-  text(text: string): void {
-    const at = this.#reserve(text.length);
-    const { bytes } = this.lua;
-    for (let i = 0; i < text.length; i++) bytes[at + i] = text.charCodeAt(i);
-  }
-
   /** Appends bytes from Lua's memory. */
   copy(start: Pointer, length: number): void {
     const at = this.#reserve(length);
     copyBytes(this.lua.bytes, start, start + length, this.lua.bytes, at);
   }
 
-  /** Appends a number in the format `%.14g`. Returns false for the rare numbers that need `formatG`. */
-  tryNumber(value: number): boolean {
-    const length = this.lua.api.writeNumber(this.#reserve(NUMBER_BYTES), value);
-    this.#length -= NUMBER_BYTES - length;
-    return length > 0;
-  }
-
   fill(byte: number, length: number): void {
     const at = this.#reserve(length);
     this.lua.bytes.fill(byte, at, at + length);
-  }
-
-  /** Appends the low `size` bytes (at most 4) of an integer in big-endian order. */
-  bigEndian(value: number, size: number): void {
-    const at = this.#reserve(size);
-    for (let i = size - 1, rest = value; i >= 0; i--, rest >>>= 8) this.lua.bytes[at + i] = rest;
   }
 
   /** Extends the output by `length` bytes and returns their address. */

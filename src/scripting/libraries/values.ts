@@ -1,6 +1,5 @@
-// Reads Lua values directly from the interpreter's memory. The cjson and cmsgpack encoders visit every entry
-// of a table, and a C API call per entry would cost several times as much as the encoding. It also pushes and
-// pops values where that needs no allocation.
+// Reads Lua values directly from the interpreter's memory, because a C API call per value would cost more than most
+// uses of the value. It also pushes and pops values where that needs no allocation.
 //
 // Layout of Lua 5.1 compiled for 32 bits, as byte offsets:
 //   TValue     0 content (8 bytes) | 8 type
@@ -21,19 +20,6 @@ import { doubleToWords, type Words } from "./number-bits.ts";
 
 /** Maximum number of Lua stack slots that one C function may use (LUAI_MAXCSTACK). */
 export const STACK_SLOTS = 8000;
-
-/** Type names for error messages, indexed by Lua type tag. */
-export const TYPE_NAMES = [
-  "nil",
-  "boolean",
-  "userdata",
-  "number",
-  "string",
-  "table",
-  "function",
-  "userdata",
-  "thread",
-] as const;
 
 const VALUE_SIZE = 16;
 const NODE_SIZE = 32;
@@ -143,43 +129,6 @@ export class Values {
     for (let i = this.#word(table + 28) - 1; i >= 0; i--)
       if (this.type(array + i * VALUE_SIZE) === LUA_TTABLE) return false;
     return !this.hasFields(table);
-  }
-
-  /** Returns the number of slots that a traversal of the table visits, used or not. */
-  capacity(table: Pointer): number {
-    return this.#word(table + 28) + (1 << this.lua.bytes[table + 7]!);
-  }
-
-  /**
-   * Finds the first entry at or after `position`, in Lua's iteration order. Start with 0, then pass the last
-   * result + 1.
-   * @returns the entry's position, or -1 if there are no more entries
-   */
-  next(table: Pointer, position: number): number {
-    const arrayLength = this.#word(table + 28);
-    const array = this.#word(table + 12);
-    let at = position;
-    for (; at < arrayLength; at++) if (this.type(array + at * VALUE_SIZE) !== LUA_TNIL) return at;
-    const nodes = this.#word(table + 16);
-    const end = arrayLength + (1 << this.lua.bytes[table + 7]!);
-    for (; at < end; at++) if (this.type(nodes + (at - arrayLength) * NODE_SIZE) !== LUA_TNIL) return at;
-    return -1;
-  }
-
-  /**
-   * Returns the key of the entry at `position`. Returns 0 for an entry in the array part, whose key is
-   * `position + 1`.
-   */
-  key(table: Pointer, position: number): number {
-    const node = position - this.#word(table + 28);
-    return node < 0 ? 0 : this.#word(table + 16) + node * NODE_SIZE + VALUE_SIZE;
-  }
-
-  value(table: Pointer, position: number): number {
-    const node = position - this.#word(table + 28);
-    return node < 0
-      ? this.#word(table + 12) + position * VALUE_SIZE
-      : this.#word(table + 16) + node * NODE_SIZE;
   }
 
   /** Returns `table[index]` for a positive integer index, or 0 if that value is nil. */

@@ -64,7 +64,12 @@ export interface LuaApi {
   readonly callHost: unknown;
   readonly callToNumber: unknown;
   readonly callHook: unknown;
-  writeNumber(output: Pointer, value: number): number;
+  readonly decodeJson: unknown;
+  readonly encodeJson: unknown;
+  readonly pack: unknown;
+  readonly unpack: unknown;
+  readonly unpackLimit: unknown;
+  readonly unpackOne: unknown;
   storeString(L: Pointer, table: Pointer, index: number, bytes: Pointer, length: number): void;
 
   lua_gettop(L: Pointer): number;

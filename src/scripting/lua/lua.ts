@@ -130,8 +130,8 @@ export class Lua {
     this.#scratch = api.malloc(SCRATCH_BYTES + COPY_OVERRUN_BYTES);
     const allocator = api.malloc(ALLOCATOR_BYTES);
     this.bytes.fill(0, allocator, allocator + ALLOCATOR_BYTES);
-    this.#callHost = this.#addToTable(api.callHost);
-    this.state = api.lua_newstate(this.#addToTable(exports["reallocate"]), allocator);
+    this.#callHost = this.addToTable(api.callHost);
+    this.state = api.lua_newstate(this.addToTable(exports["reallocate"]), allocator);
     this.pushFunction(this.state, (L) => this.#protectedFunction(L, this));
     this.#protectedCallReference = api.luaL_ref(this.state, LUA_REGISTRYINDEX);
   }
@@ -319,13 +319,14 @@ export class Lua {
     this.api.lua_pushlightuserdata(L, index);
     this.api.lua_pushcclosure(
       L,
-      routine === undefined ? this.#callHost : this.#addToTable(routine),
+      routine === undefined ? this.#callHost : this.addToTable(routine),
       upvalues + 1,
     );
   }
 
+  /** Returns true for a host function, and for a C function of assembly/lua. Both are at the end of the function table. */
   isHostFunction(L: Pointer, index: number): boolean {
-    return this.api.lua_tocfunction(L, index) === this.#callHost;
+    return this.api.lua_tocfunction(L, index) >= this.#callHost;
   }
 
   #runHostFunction(L: Pointer, index: number): number {
@@ -365,11 +366,11 @@ export class Lua {
       run(L);
       return 0;
     };
-    return this.#addToTable(this.api.callHook);
+    return this.addToTable(this.api.callHook);
   }
 
-  /** Appends a WebAssembly function to the function table and returns its index. */
-  #addToTable(run: unknown): number {
+  /** Appends a WebAssembly function to the function table and returns its index. Use this only during setup. */
+  addToTable(run: unknown): number {
     const at = this.functions.grow(1);
     this.functions.set(at, run);
     return at;

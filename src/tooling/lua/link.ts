@@ -49,6 +49,7 @@ const INTERNAL_FUNCTIONS: Readonly<Record<string, number>> = {
   str_find: 368,
   str_match: 379,
   str_sub: 382,
+  luaH_get: 388,
   memcpy: 433,
   sprintf: 471,
 };

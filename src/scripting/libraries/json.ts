@@ -1,21 +1,44 @@
-// The Lua `cjson` library: `encode`, `decode`, `new` and the functions that set options.
-import { LUA_TBOOLEAN, LUA_TNIL, type Pointer, upvalueIndex } from "../../lua/c-api.ts";
-import { LuaError } from "../../lua/lua-error.ts";
-import type { HostFunction, Lua } from "../../lua/lua.ts";
-import { raiseArgumentError, toInt } from "../arguments.ts";
-import type { Output } from "../output.ts";
-import type { Values } from "../values.ts";
-import { JsonDecoder } from "./decode.ts";
-import { JsonEncoder } from "./encode.ts";
-import { type JsonOption, OPTIONS, OPTIONS_SIZE, option, setOption } from "./options.ts";
+// The Lua `cjson` table, with `new` and the functions that set options. `encode` and `decode` are in
+// assembly/lua/codecs/json.
+//
+// Each `cjson` table, including those from `cjson.new`, has its own options. They are stored in a userdata block that
+// the table's functions share, so Lua frees the block together with the table.
+import { LUA_TBOOLEAN, LUA_TNIL, type Pointer, upvalueIndex } from "../lua/c-api.ts";
+import type { HostFunction, Lua } from "../lua/lua.ts";
+import { raiseArgumentError, toInt } from "./arguments.ts";
 
 const MAX_INT = 0x7fffffff;
 
+/** Each option's index in the block, in 32-bit words, and its default value. assembly/lua/codecs/json/options.ts reads the block. */
+const OPTIONS = {
+  sparseConvert: { at: 0, defaultValue: 0 },
+  sparseRatio: { at: 1, defaultValue: 2 },
+  sparseSafe: { at: 2, defaultValue: 10 },
+  encodeMaxDepth: { at: 3, defaultValue: 1000 },
+  /** How to encode NaN and infinity: 0 = raise an error, 1 = as nan and inf, 2 = as null. */
+  encodeInvalidNumbers: { at: 4, defaultValue: 0 },
+  encodePrecision: { at: 5, defaultValue: 14 },
+  keepBuffer: { at: 6, defaultValue: 1 },
+  decodeMaxDepth: { at: 7, defaultValue: 1000 },
+  decodeInvalidNumbers: { at: 8, defaultValue: 1 },
+} as const;
+
+type JsonOption = (typeof OPTIONS)[keyof typeof OPTIONS];
+
+const OPTIONS_SIZE = 4 * Object.keys(OPTIONS).length;
+
+/** @param block address of the options block */
+function option(lua: Lua, block: Pointer, { at }: JsonOption): number {
+  return lua.u32[(block >>> 2) + at]! | 0;
+}
+
+function setOption(lua: Lua, block: Pointer, { at }: JsonOption, value: number): void {
+  lua.u32[(block >>> 2) + at] = value;
+}
+
 /** Returns a function that pushes a new `cjson` table. */
-export function jsonLibrary(lua: Lua, values: Values, output: Output): (L: Pointer) => void {
+export function jsonLibrary(lua: Lua): (L: Pointer) => void {
   const { api } = lua;
-  const encoder = new JsonEncoder(lua, values, output);
-  const decoder = new JsonDecoder(lua, values, output);
   /** Returns the address of the options block of the `cjson` table that the running function belongs to. */
   const optionsOf = (L: Pointer): Pointer => api.lua_touserdata(L, upvalueIndex(1));
 
@@ -34,23 +57,6 @@ export function jsonLibrary(lua: Lua, values: Values, output: Output): (L: Point
     };
 
   const functions: Record<string, HostFunction> = {
-    encode(L) {
-      if (values.argumentCount(L) !== 1) raiseArgumentError(lua, L, 1, "expected 1 argument");
-      output.clear();
-      encoder.encode(values.argument(L, 1), optionsOf(L));
-      output.push(L);
-      return 1;
-    },
-    decode(L) {
-      if (values.argumentCount(L) !== 1) raiseArgumentError(lua, L, 1, "expected 1 argument");
-      const text = api.luaL_checklstring(L, 1, lua.lengthAt);
-      const length = lua.u32[lua.lengthAt >>> 2]!;
-      if (length >= 2 && (lua.bytes[text] === 0 || lua.bytes[text + 1] === 0))
-        throw new LuaError("JSON parser does not support UTF-16 or UTF-32");
-      lua.spendFuel(length);
-      decoder.decode(L, text, optionsOf(L));
-      return 1;
-    },
     encode_sparse_array(L) {
       beginSetter(L, 3);
       enumOption(L, 1, OPTIONS.sparseConvert);
@@ -110,12 +116,18 @@ export function jsonLibrary(lua: Lua, values: Values, output: Output): (L: Point
     return 1;
   }
 
+  const routines = { encode: lua.addToTable(api.encodeJson), decode: lua.addToTable(api.decodeJson) };
   const indexes = Object.entries(functions).map(([name, run]) => ({ name, at: lua.addFunction(run) }));
 
   function push(L: Pointer): void {
     api.lua_createtable(L, 0, 0);
     const options = api.lua_newuserdata(L, OPTIONS_SIZE);
     for (const setting of Object.values(OPTIONS)) setOption(lua, options, setting, setting.defaultValue);
+    for (const [name, at] of Object.entries(routines)) {
+      api.lua_pushvalue(L, -1);
+      api.lua_pushcclosure(L, at, 1);
+      api.lua_setfield(L, -3, lua.name(name));
+    }
     for (const { name, at } of indexes) {
       api.lua_pushvalue(L, -1);
       lua.pushClosure(L, at, 1);
