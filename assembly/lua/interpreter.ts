@@ -24,8 +24,6 @@ export declare function lua_concat(L: usize, count: i32): void;
 export declare function lua_createtable(L: usize, arraySize: i32, nodeCount: i32): void;
 export declare function lua_error(L: usize): i32;
 export declare function lua_insert(L: usize, index: i32): void;
-export declare function lua_pushboolean(L: usize, value: bool): void;
-export declare function lua_pushlightuserdata(L: usize, pointer: usize): void;
 export declare function lua_pushlstring(L: usize, bytes: usize, length: usize): void;
 export declare function lua_rawset(L: usize, index: i32): void;
 export declare function lua_rawseti(L: usize, index: i32, key: i32): void;

@@ -6,6 +6,7 @@
 //   TString       0 next in bucket | 4 type | 5 colour | 6 reserved word | 8 hash | 12 length | 16 bytes, NUL
 //   Table         5 colour | 12 array part | 24 next to mark
 //   CClosure      7 upvalue count | 24 upvalues
+//   Node          0 value | 16 key | 28 next in collision chain
 //   Udata         24 block
 //   TValue        0 content | 8 type
 //
@@ -38,6 +39,7 @@ export const UPVALUES: usize = 24;
 
 export const USERDATA_BLOCK: usize = 24;
 
+export const NEXT_NODE: usize = 28;
 export const NODE_BYTES: usize = 32;
 export const VALUE_BYTES: usize = 16;
 export const VALUE_TYPE: usize = 8;

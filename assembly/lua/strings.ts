@@ -1,6 +1,7 @@
 // Interns Lua strings. Every key, argument and reply of a script passes through `intern`.
+import { Bytes } from "../base/bytes";
 import { resize } from "./allocator";
-import { luaC_step, luaS_resize, memcpy } from "./interpreter";
+import { luaC_step, luaS_resize } from "./interpreter";
 import * as At from "./layout";
 
 const LUA_TSTRING = 4;
@@ -27,7 +28,8 @@ export function intern(L: usize, bytes: usize, length: usize): usize {
   store<u32>(text, LUA_TSTRING | (white << 8), At.TYPE);
   store<u32>(text, hash, At.HASH);
   store<usize>(text, length, At.LENGTH);
-  store<u8>(memcpy(text + At.TEXT, bytes, length) + length, 0);
+  Bytes.copy(text + At.TEXT, bytes, <u32>length);
+  store<u8>(text + length, 0, At.TEXT);
   store<usize>(bucket, text);
   const count = load<u32>(global, At.STRING_COUNT) + 1;
   store<u32>(global, count, At.STRING_COUNT);

@@ -1,14 +1,10 @@
-// Reads and writes Lua values and tables in place. The codecs visit every entry of a table, and a call of the C API per
+// Overlays for Lua's values and tables, and access to its stack. The codecs visit every entry of a table, and a call of the C API per
 // entry would cost more than the encoding.
-import { resize } from "../allocator";
-import { lua_rawseti, luaH_get } from "../interpreter";
+import { luaH_get } from "../interpreter";
 import * as At from "../layout";
-import { markAgain } from "../strings";
 
 /** Maximum number of stack slots that one C function may use (LUAI_MAXCSTACK). */
 export const STACK_SLOTS: u32 = 8000;
-/** Lua's own code grows an array part beyond this size, because it checks for overflow. */
-const MAX_DOUBLED_SIZE: u32 = 1 << 24;
 const LOOKUP_KEY: usize = memory.data(16, 8);
 
 export const enum Type {
@@ -34,6 +30,10 @@ export class Value {
     return load<usize>(changetype<usize>(this));
   }
 
+  @inline set content(content: usize) {
+    store<usize>(changetype<usize>(this), content);
+  }
+
   @inline get table(): Table {
     return changetype<Table>(this.content);
   }
@@ -46,9 +46,14 @@ export class Value {
   @inline get textLength(): u32 {
     return load<u32>(this.content, At.LENGTH);
   }
+
+  @inline assign(from: Value): void {
+    store<u64>(changetype<usize>(this), load<u64>(changetype<usize>(from)));
+    this.type = from.type;
+  }
 }
 
-/** An entry of a table's hash part: | value | key, whose padding is the next node of the collision chain | */
+/** An entry of a table's hash part: | value | key, whose padding is `next` | */
 @unmanaged
 export class Node {
   @inline get value(): Value {
@@ -57,6 +62,32 @@ export class Node {
 
   @inline get key(): Value {
     return changetype<Value>(changetype<usize>(this) + At.VALUE_BYTES);
+  }
+
+  /** The next node of the collision chain. */
+  @inline get next(): Node | null {
+    return load<Node | null>(changetype<usize>(this), At.NEXT_NODE);
+  }
+
+  @inline set next(next: Node | null) {
+    store<usize>(changetype<usize>(this), changetype<usize>(next), At.NEXT_NODE);
+  }
+
+  @inline get isFree(): bool {
+    return this.key.type == Type.Nil;
+  }
+
+  @inline clear(): void {
+    this.value.type = this.key.type = Type.Nil;
+    this.next = null;
+  }
+
+  /** Copies a node whose key is not a number. */
+  @inline assign(from: Node): void {
+    this.value.assign(from.value);
+    this.key.content = from.key.content;
+    this.key.type = from.key.type;
+    this.next = from.next;
   }
 }
 
@@ -71,7 +102,8 @@ export class Table {
   metatable: usize;
   array: usize;
   nodes: usize;
-  lastFree: usize;
+  /** No node at or above this address is free. */
+  freeEnd: usize;
   nextToMark: usize;
   arraySize: u32;
 
@@ -117,28 +149,14 @@ export function fromTop(L: usize, depth: u32): Value {
   return changetype<Value>(load<usize>(L, At.TOP) - <usize>depth * At.VALUE_BYTES);
 }
 
+/** Pushes a value whose content the caller sets. The stack must have room. */
+export function push(L: usize, type: Type): Value {
+  const value = load<Value>(L, At.TOP);
+  store<usize>(L, changetype<usize>(value) + At.VALUE_BYTES, At.TOP);
+  value.type = type;
+  return value;
+}
+
 export function pop(L: usize, count: u32): void {
   store<usize>(L, changetype<usize>(fromTop(L, count)), At.TOP);
-}
-
-/**
- * Pops a value and stores it at `index` of a table that has exactly the keys 1 to `index` - 1. The array part doubles,
- * as it would after Lua had counted the keys. Its size is visible to scripts, through `#` and the order of `pairs`.
- * @param depth the table's place on the stack, as for `fromTop`
- */
-export function appendElement(L: usize, depth: u32, index: u32): void {
-  const table = fromTop(L, depth).table;
-  if (index > MAX_DOUBLED_SIZE) return lua_rawseti(L, -(<i32>depth), index);
-  if (index > table.arraySize) doubleArray(L, table);
-  v128.store(changetype<usize>(table.slot(index - 1)), v128.load(changetype<usize>(fromTop(L, 1))));
-  markAgain(L, changetype<usize>(table));
-  pop(L, 1);
-}
-
-function doubleArray(L: usize, table: Table): void {
-  const oldSize = table.arraySize;
-  const size = max<u32>(1, 2 * oldSize);
-  table.array = resize(L, table.array, <usize>oldSize * At.VALUE_BYTES, <usize>size * At.VALUE_BYTES);
-  table.arraySize = size;
-  for (let i = oldSize; i < size; i++) table.slot(i).type = Type.Nil;
 }

@@ -1,9 +1,10 @@
 // `cjson.decode`, with the same results, limits and error messages as in Redis. The decoder is iterative, so deep
 // nesting cannot overflow the runtime's stack. Each unfinished table stays on Lua's stack, and so does the key of an
 // unfinished field.
-import { lua_checkstack, lua_createtable, lua_rawset, luaL_checklstring } from "../../interpreter";
+import { lua_checkstack, lua_createtable, luaL_checklstring } from "../../interpreter";
 import { Message } from "../message";
-import { appendElement, argument, argumentCount, STACK_SLOTS } from "../values";
+import { appendElement, setField } from "../tables";
+import { argument, argumentCount, STACK_SLOTS } from "../values";
 import { Options } from "./options";
 import { Token, Tokens } from "./tokens";
 
@@ -72,7 +73,7 @@ function readKey(tokens: Tokens, token: Token): Token {
 /** Moves the value on top of the stack into its table, and consumes the next token. Returns true if the table ends. */
 function storeValue(tokens: Tokens, index: u32): bool {
   const isObject = index == OBJECT;
-  if (isObject) lua_rawset(tokens.L, -3);
+  if (isObject) setField(tokens.L);
   else appendElement(tokens.L, 2, index);
   const token = tokens.skip(Token.Comma) ? Token.Comma : tokens.next();
   if (token == Token.Comma) return false;

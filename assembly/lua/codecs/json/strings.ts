@@ -18,17 +18,22 @@ const CONTROL_LETTERS = "btnufr";
 /** Appends a string in quotes. */
 export function writeString(output: Output, text: usize, length: u32): void {
   const end = text + length;
-  let from = text;
   output.byte(QUOTE);
-  while (from < end) {
-    const to = output.reserve(BLOCK + UNICODE_ESCAPE_BYTES);
-    const bytes = v128.load(from);
-    v128.store(to, bytes);
-    // The NUL after the string stops the last block.
-    const plain = countUnmarked(inline.always(markEscaped(bytes)));
-    output.at = to + plain;
-    from += plain;
-    if (plain < BLOCK && from < end) output.at += writeEscape(to + plain, load<u8>(from++));
+  for (let block = text; block < end; block += BLOCK) {
+    const count = min(BLOCK, <u32>(end - block));
+    let to = output.reserve(BLOCK * UNICODE_ESCAPE_BYTES + BLOCK);
+    let from = block;
+    let marks = i8x16.bitmask(inline.always(markEscaped(v128.load(block)))) & ((1 << count) - 1);
+    // Each copy writes a whole block, and the next write replaces the excess.
+    for (; marks != 0; marks &= marks - 1) {
+      const escaped = block + ctz(marks);
+      v128.store(to, v128.load(from));
+      to += escaped - from;
+      to += inline.always(writeEscape(to, load<u8>(escaped)));
+      from = escaped + 1;
+    }
+    v128.store(to, v128.load(from));
+    output.at = to + (block + count - from);
   }
   output.byte(QUOTE);
 }
@@ -44,11 +49,6 @@ function markEscaped(bytes: v128): v128 {
 /** Marks each of 16 bytes that equals `character`. */
 function matches(bytes: v128, character: u32): v128 {
   return i8x16.eq(bytes, i8x16.splat(<i8>character));
-}
-
-/** Returns the number of bytes before the first marked one, or 16 if none is marked. */
-function countUnmarked(marks: v128): u32 {
-  return ctz(i8x16.bitmask(marks) | (1 << BLOCK));
 }
 
 /** Writes the escape sequence of a byte, and returns its length. */
@@ -77,8 +77,10 @@ export function readString(L: usize, text: usize): usize {
   return at;
 }
 
+/** Returns the number of bytes before the first quote, backslash or NUL, or 16 if there is none. */
 function countPlain(bytes: v128): u32 {
-  return countUnmarked(v128.or(v128.or(matches(bytes, QUOTE), matches(bytes, BACKSLASH)), matches(bytes, 0)));
+  const marks = v128.or(v128.or(matches(bytes, QUOTE), matches(bytes, BACKSLASH)), matches(bytes, 0));
+  return ctz(i8x16.bitmask(marks) | (1 << BLOCK));
 }
 
 function readEscapedString(output: Output, text: usize): usize {
@@ -87,11 +89,12 @@ function readEscapedString(output: Output, text: usize): usize {
     const to = output.reserve(2 * BLOCK);
     const bytes = v128.load(at);
     v128.store(to, bytes);
-    const plain = inline.always(countPlain(bytes));
+    // Escapes often follow each other, and the test of one byte has a far lower latency.
+    const plain = load<u8>(at) == BACKSLASH ? 0 : inline.always(countPlain(bytes));
     output.at = to + plain;
     at += plain;
     if (plain == BLOCK) continue;
-    const length = load<u8>(at) == BACKSLASH ? readEscape(output, at) : 0;
+    const length = load<u8>(at) == BACKSLASH ? inline.always(readEscape(output, at)) : 0;
     if (length == 0) break;
     at += length;
   }
@@ -103,7 +106,7 @@ function readEscapedString(output: Output, text: usize): usize {
 function readEscape(output: Output, at: usize): u32 {
   const letter = <u32>load<u8>(at, 1);
   if (letter == LETTER_U) return readUnicodeEscape(output, at);
-  const byte = byteOfLetter(letter);
+  const byte = inline.always(byteOfLetter(letter));
   if (byte == 0) return 0;
   store<u8>(output.at++, byte);
   return 2;
@@ -112,7 +115,14 @@ function readEscape(output: Output, at: usize): u32 {
 /** Returns the byte that a backslash and `letter` stand for, or 0. */
 function byteOfLetter(letter: u32): u32 {
   if (letter == QUOTE || letter == BACKSLASH || letter == SLASH) return letter;
-  for (let i = 0; i < CONTROL_LETTERS.length; i++) if (letter == CONTROL_LETTERS.charCodeAt(i)) return 8 + i;
+  // prettier-ignore
+  switch (letter) {
+    case 0x62: return 8; // b
+    case 0x74: return 9; // t
+    case 0x6e: return 10; // n
+    case 0x66: return 12; // f
+    case 0x72: return 13; // r
+  }
   return 0;
 }
 

@@ -1,8 +1,8 @@
 // Splits JSON into tokens. It accepts the same input as Redis's cjson, including the numbers of C's strtod. A NUL byte
 // ends the input. A token that is a complete value is also pushed on Lua's stack.
 import { parsedDouble, readDouble } from "../../../base/double";
-import { lua_pushboolean, lua_pushlightuserdata, lua_pushnumber } from "../../interpreter";
 import { Message } from "../message";
+import { push, Type } from "../values";
 import * as Char from "./characters";
 import { LETTER_U, readString } from "./strings";
 
@@ -97,7 +97,7 @@ export class Tokens {
     const stop = readDouble(at, this.end);
     if (stop == at) return Token.InvalidNumber;
     this.at = isNaN(parsedDouble) ? skipNanPayload(stop) : stop;
-    lua_pushnumber(this.L, parsedDouble);
+    push(this.L, Type.Number).number = parsedDouble;
     return Token.Number;
   }
 
@@ -105,13 +105,13 @@ export class Tokens {
     if (load<u8>(at) == 0) return Token.End;
     if (load<u32>(at) == Char.NULL) {
       this.at = at + 4;
-      lua_pushlightuserdata(this.L, 0);
+      push(this.L, Type.LightUserdata).content = 0;
       return Token.Null;
     }
     const isTrue = load<u32>(at) == Char.TRUE;
     if (isTrue || (load<u64>(at) & 0xffffffffff) == Char.FALSE) {
       this.at = at + (isTrue ? 4 : 5);
-      lua_pushboolean(this.L, isTrue);
+      push(this.L, Type.Boolean).content = usize(isTrue);
       return Token.Boolean;
     }
     return this.allowsInvalidNumbers && isInvalidNumber(at) ? this.number(at) : Token.InvalidToken;

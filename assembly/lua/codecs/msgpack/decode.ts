@@ -3,7 +3,8 @@
 // index of an unfinished entry. Redis uses the same slots, so the stack is full for the same input.
 import * as C from "../../interpreter";
 import { Message } from "../message";
-import { appendElement, fromTop, pop, STACK_SLOTS, Type } from "../values";
+import { appendElement, setField } from "../tables";
+import { fromTop, pop, push, STACK_SLOTS, Type } from "../values";
 import { Format } from "./format";
 
 const LEVEL_BYTES: u32 = 16;
@@ -13,14 +14,15 @@ const CURRENT: usize = memory.data(12, 4);
 /** The `index` of a map. */
 const MAP: u32 = 0;
 
-/** An unfinished table: | remaining u64 | index u32 | hasNil | */
+/** An unfinished table: | remaining u64 | index u32 | isRegular | */
 @unmanaged
 class Level {
   /** The number of values that are still missing. A map counts both keys and values. */
   remaining: u64;
   /** The index of the current element, or MAP. */
   index: u32;
-  hasNil: bool;
+  /** False once the table has had a nil value, or a map has had a key that is not a string. */
+  isRegular: bool;
 
   @inline static at(depth: u32): Level {
     return changetype<Level>(LEVELS + depth * LEVEL_BYTES);
@@ -65,14 +67,17 @@ export class Decoder {
   private storeValue(level: Level): bool {
     const L = this.L;
     const remaining = --level.remaining;
-    if (level.index == MAP) {
-      if ((remaining & 1) == 0) C.lua_rawset(L, -3);
+    const isMap = level.index == MAP;
+    if (isMap && (remaining & 1) != 0) return false; // the value is a key
+    if (fromTop(L, 1).type == Type.Nil || (isMap && fromTop(L, 2).type != Type.String))
+      level.isRegular = false;
+    if (isMap) {
+      if (level.isRegular) setField(L);
+      else C.lua_rawset(L, -3);
       return remaining == 0;
     }
-    if (level.hasNil || fromTop(L, 1).type == Type.Nil) {
-      level.hasNil = true;
-      C.lua_rawseti(L, -3, level.index);
-    } else appendElement(L, 3, level.index);
+    if (level.isRegular) appendElement(L, 3, level.index);
+    else C.lua_rawseti(L, -3, level.index);
     level.index++;
     if (remaining == 0) pop(L, 1); // the slot of the index
     return remaining == 0;
@@ -82,7 +87,8 @@ export class Decoder {
   private pushValue(level: Level): bool {
     const format = <i32>load<u8>(this.consume(1));
     this.reserveSlot("too many return values at once; use unpack_one or unpack_limit instead.");
-    if (format < Format.FixMap || format >= Format.NegativeFixInt) C.lua_pushnumber(this.L, <i8>format);
+    if (format < Format.FixMap || format >= Format.NegativeFixInt)
+      push(this.L, Type.Number).number = <i8>format;
     else if (format < Format.FixArray) return this.pushMap(level, format - Format.FixMap);
     else if (format < Format.FixString) return this.pushArray(level, format - Format.FixArray);
     else if (format < Format.Nil) this.pushString(format - Format.FixString);
@@ -94,8 +100,8 @@ export class Decoder {
     else if (format >= Format.Float32 && format <= Format.Int64)
       C.lua_pushnumber(this.L, this.readNumber(format));
     else if (format == Format.False || format == Format.True)
-      C.lua_pushboolean(this.L, format == Format.True);
-    else if (format == Format.Nil) C.lua_pushnil(this.L);
+      push(this.L, Type.Boolean).content = format - Format.False;
+    else if (format == Format.Nil) push(this.L, Type.Nil);
     else Message.begin("Bad data format in input.").raise(this.L);
     return false;
   }
@@ -105,6 +111,7 @@ export class Decoder {
     C.lua_createtable(this.L, 0, 0);
     level.remaining = 2 * <u64>count;
     level.index = MAP;
+    level.isRegular = true;
     return count > 0;
   }
 
@@ -112,10 +119,10 @@ export class Decoder {
     C.lua_createtable(this.L, 0, 0);
     this.reserveSlot("in function mp_decode_to_lua_array");
     if (count == 0) return false;
-    C.lua_pushnil(this.L); // the slot of the index
+    push(this.L, Type.Nil); // the slot of the index
     level.remaining = count;
     level.index = 1;
-    level.hasNil = false;
+    level.isRegular = true;
     return true;
   }
 
