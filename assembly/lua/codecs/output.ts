@@ -1,7 +1,8 @@
 // The buffer in which the codecs build a string. One buffer is enough, because a codec never runs script code.
 import { Bytes } from "../../base/bytes";
-import { free, lua_pushlstring, realloc } from "../interpreter";
+import { free, realloc } from "../interpreter";
 import { Message } from "./message";
+import { pushString } from "./values";
 
 const INITIAL_BYTES: u32 = 4096;
 /** A larger buffer is freed after use. */
@@ -30,7 +31,7 @@ export class Output {
 
   /** Pushes the contents as a Lua string. */
   push(): void {
-    lua_pushlstring(this.L, this.start, this.at - this.start);
+    pushString(this.L, this.start, this.at - this.start);
     this.clear();
   }
 

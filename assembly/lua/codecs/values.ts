@@ -1,7 +1,8 @@
 // Overlays for Lua's values and tables, and access to its stack. The codecs visit every entry of a table, and a call of the C API per
 // entry would cost more than the encoding.
-import { luaH_get } from "../interpreter";
+import { luaC_step, luaH_get } from "../interpreter";
 import * as At from "../layout";
+import { intern } from "../strings";
 
 /** Maximum number of stack slots that one C function may use (LUAI_MAXCSTACK). */
 export const STACK_SLOTS: u32 = 8000;
@@ -155,6 +156,19 @@ export function push(L: usize, type: Type): Value {
   store<usize>(L, changetype<usize>(value) + At.VALUE_BYTES, At.TOP);
   value.type = type;
   return value;
+}
+
+export function pushString(L: usize, bytes: usize, length: usize): void {
+  const global = load<usize>(L, At.GLOBAL);
+  if (load<usize>(global, At.USED_BYTES) >= load<usize>(global, At.THRESHOLD_BYTES)) luaC_step(L);
+  const text = intern(L, bytes, length);
+  push(L, Type.String).content = text;
+}
+
+/** Returns true if the stack has room for one more value without a call of `lua_checkstack`. */
+export function hasFreeSlot(L: usize): bool {
+  const limit = load<usize>(load<usize>(L, At.CALL), At.CALL_LIMIT);
+  return load<usize>(L, At.TOP) < limit && argumentCount(L) < STACK_SLOTS;
 }
 
 export function pop(L: usize, count: u32): void {

@@ -2,8 +2,8 @@
 // of a Lua string. That is safe, because malloc keeps a larger footer after its last block.
 import { hexDigit } from "../../../base/double";
 import { encodedBytes, encodeUtf8 } from "../../../base/utf8";
-import { lua_pushlstring } from "../../interpreter";
 import { Output } from "../output";
+import { pushString } from "../values";
 import { BACKSLASH, QUOTE, SLASH } from "./characters";
 
 const BLOCK: u32 = 16;
@@ -73,7 +73,7 @@ export function readString(L: usize, text: usize): usize {
   do at += plain = inline.always(countPlain(v128.load(at)));
   while (plain == BLOCK);
   if (load<u8>(at) != QUOTE) return readEscapedString(Output.begin(L), text);
-  lua_pushlstring(L, text, at - text);
+  pushString(L, text, at - text);
   return at;
 }
 

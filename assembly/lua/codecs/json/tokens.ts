@@ -9,6 +9,8 @@ import { LETTER_U, readString } from "./strings";
 /** Words as little-endian integers. */
 const INF: u32 = 0x666e69;
 const NAN: u32 = 0x6e616e;
+/** This many decimal digits always fit in a signed 64-bit integer. */
+const MAX_INTEGER_DIGITS: usize = 18;
 const CURRENT: usize = memory.data(32, 4);
 
 /** The value of a punctuation token is its character. The tokens up to `Null` are complete values. */
@@ -94,6 +96,22 @@ export class Tokens {
 
   private number(at: usize): Token {
     if (!this.allowsInvalidNumbers && isInvalidNumber(at)) return Token.InvalidNumber;
+    return this.integer(at) ? Token.Number : this.anyNumber(at);
+  }
+
+  /** Reads the most common number, which is a short unsigned integer before punctuation. Otherwise returns false. */
+  @inline private integer(start: usize): bool {
+    let at = start;
+    let value: i64 = 0;
+    for (let digit: u32; (digit = <u32>load<u8>(at) - Char.ZERO) < 10; at++) value = value * 10 + digit;
+    const next = <u32>load<u8>(at);
+    if (at == start || at - start > MAX_INTEGER_DIGITS || !isPunctuation(next)) return false;
+    this.at = at;
+    push(this.L, Type.Number).number = <f64>value;
+    return true;
+  }
+
+  private anyNumber(at: usize): Token {
     const stop = readDouble(at, this.end);
     if (stop == at) return Token.InvalidNumber;
     this.at = isNaN(parsedDouble) ? skipNanPayload(stop) : stop;

@@ -4,7 +4,7 @@
 import * as C from "../../interpreter";
 import { Message } from "../message";
 import { appendElement, setField } from "../tables";
-import { fromTop, pop, push, STACK_SLOTS, Type } from "../values";
+import { fromTop, hasFreeSlot, pop, push, pushString, STACK_SLOTS, Type } from "../values";
 import { Format } from "./format";
 
 const LEVEL_BYTES: u32 = 16;
@@ -50,7 +50,8 @@ export class Decoder {
 
   /** Ensures that the stack has a free slot, or raises "stack overflow (<reason>)". */
   @inline reserveSlot(reason: string): void {
-    if (!C.lua_checkstack(this.L, 1)) Message.begin("stack overflow (").text(reason).text(")").raise(this.L);
+    if (!hasFreeSlot(this.L) && !C.lua_checkstack(this.L, 1))
+      Message.begin("stack overflow (").text(reason).text(")").raise(this.L);
   }
 
   /** Decodes the next value and pushes it. */
@@ -64,7 +65,7 @@ export class Decoder {
   }
 
   /** Moves a complete entry from the stack into its table. Returns true if the table is then complete. */
-  private storeValue(level: Level): bool {
+  @inline private storeValue(level: Level): bool {
     const L = this.L;
     const remaining = --level.remaining;
     const isMap = level.index == MAP;
@@ -84,7 +85,7 @@ export class Decoder {
   }
 
   /** Pushes one value. Returns true if it is a table whose entries follow, and then initializes `level`. */
-  private pushValue(level: Level): bool {
+  @inline private pushValue(level: Level): bool {
     const format = <i32>load<u8>(this.consume(1));
     this.reserveSlot("too many return values at once; use unpack_one or unpack_limit instead.");
     if (format < Format.FixMap || format >= Format.NegativeFixInt)
@@ -126,8 +127,8 @@ export class Decoder {
     return true;
   }
 
-  private pushString(length: u32): void {
-    C.lua_pushlstring(this.L, this.consume(length), length);
+  @inline private pushString(length: u32): void {
+    pushString(this.L, this.consume(length), length);
   }
 
   private readNumber(format: Format): f64 {
@@ -139,12 +140,12 @@ export class Decoder {
   }
 
   /** Reads an unsigned integer of 1, 2 or 4 bytes. */
-  private readLength(size: u32): u32 {
+  @inline private readLength(size: u32): u32 {
     return bswap<u32>(load<u32>(this.consume(size))) >> (32 - 8 * size);
   }
 
   /** Reads up to 7 bytes past the end of the input, which malloc's footer makes safe. */
-  private readSigned(size: u32): i64 {
+  @inline private readSigned(size: u32): i64 {
     return bswap<i64>(load<i64>(this.consume(size))) >> (64 - 8 * size);
   }
 
