@@ -168,7 +168,7 @@ export class LongRuns {
     const { lua } = this;
     const { api } = lua;
     const args = api.lua_gettop(L);
-    // A host function, such as cjson.decode, is never suspended, so it needs no thread.
+    // A host function or a routine, such as cjson.decode, is never suspended, so it needs no thread.
     if (args === 0 || args > STACK_SLOTS || !this.#canSuspend(L) || lua.isHostFunction(L, 1)) {
       const count = plain(L, lua);
       api.lua_pushnil(L); // no thread

@@ -38,6 +38,17 @@ test("random calls return the same results and raise the same errors as in Redis
   });
 });
 
+test.each([
+  ["large documents are decoded and encoded as in Redis", "roundTrips"],
+  ["truncated and damaged input is decoded as in Redis", "damagedDecodings"],
+] as const)("%s", async (_, generator) => {
+  await seeded(async (random) => {
+    const expressions = new LuaExpressions(random);
+    for (let done = 0; done < 8 * BATCHES; done++)
+      expect(await differences(expressions[generator]())).toEqual([]);
+  });
+});
+
 test("the limits on nesting depth and on the number of results are the same as in Redis", async () => {
   const calls = [
     "cjson.encode_max_depth(1000000), cjson.decode_max_depth(1000000)",

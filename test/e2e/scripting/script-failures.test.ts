@@ -20,6 +20,9 @@ const OVERFLOW_ERROR = "-ERR stack overflow in the Lua interpreter";
 const EXHAUST = `local s = ('x'):rep(1e6) s = s${" .. s".repeat(100)}`;
 const MEMORY_ERROR = "-ERR not enough memory for the script";
 const BACKTRACK = "local a = 'a' a:rep(40):find(('a*'):rep(40) .. 'b')";
+/** Builds `t`, which contains the same emptied table of 4096 slots 5^12 times. */
+const SLOW_TO_ENCODE =
+  "local t = {} for i = 1, 4096 do t[i] = i end for i = 1, 4096 do t[i] = nil end for i = 1, 12 do t = {t, t, t, t, t} end";
 const TOO_LONG = "-ERR Script timed out at a point where it cannot be suspended";
 
 const library = (name: string, body: string, whileLoading = ""): string =>
@@ -187,6 +190,15 @@ describe.each(variants(["bun", "node"] as const, 0))("under %s", (runtime) => {
        return 1`,
     ],
     [
+      "the codecs reach their deepest nesting",
+      `local json = cjson.new()
+       json.encode_max_depth(1e6) json.decode_max_depth(1e6)
+       local text = ('['):rep(7990) .. '1' .. (']'):rep(7990)
+       assert(json.encode(json.decode(text)) == text)
+       assert(not pcall(cmsgpack.unpack, ('\\129'):rep(1e5)))
+       return 1`,
+    ],
+    [
       "long numbers and error texts take linear time",
       `assert(tonumber(('z'):rep(2e6), 36) == 2^64)
        assert(cjson.decode('0x1.' .. ('0'):rep(1e6) .. '1p4') == 16)
@@ -217,6 +229,8 @@ describe.each(variants(["bun", "node"] as const, 0))("under %s", (runtime) => {
     test.each([
       BACKTRACK,
       "while true do string.rep('', 2^31 - 1) end",
+      `${SLOW_TO_ENCODE} cmsgpack.pack(t)`,
+      `${SLOW_TO_ENCODE} cjson.encode(t)`,
       "error(setmetatable({}, {__index = function() while true do end end}))",
       "local function spin() while true do end end while true do xpcall(spin, spin) end",
     ])("code that cannot be suspended is aborted: %s", async (script) => {

@@ -198,6 +198,54 @@ export class LuaExpressions {
     ).join("");
   }
 
+  /** Returns valid JSON with tables that grow several times, repeated keys, long strings and any double. */
+  largeJson(depth = 2): string {
+    const { random } = this;
+    const items = (make: () => string): string =>
+      Array.from({ length: random.below(random.chance(0.3) ? 70 : 10) }, make).join(",");
+    const key = (): string => random.pick([`k${random.below(100)}`, `k${random.below(1e6)}`, "__index"]);
+    const part = (): string =>
+      random.chance(0.3)
+        ? "x".repeat(random.below(40))
+        : random.pick([String.fromCharCode(random.below(128)), "é", "€", "😀", '"', "\\", "/", "\n"]);
+    return random.weighted([
+      [2, () => String(random.between(-10, 10 ** random.below(16)))],
+      [1, () => (random.unit() * 10 ** random.between(-8, 22)).toPrecision(random.between(1, 25))],
+      [1, () => JSON.stringify(random.bytes(8).readDoubleLE())],
+      [1, () => random.pick(["true", "false", "null"])],
+      [2, () => JSON.stringify(Array.from({ length: random.below(20) }, part).join(""))],
+      [4 * depth ** 3, () => `[${items(() => this.largeJson(depth - 1))}]`],
+      [4 * depth ** 3, () => `{${items(() => `"${key()}":${this.largeJson(depth - 1)}`)}}`],
+    ]);
+  }
+
+  /**
+   * Returns calls that decode and encode one large document. The encodings reveal the layout of the decoded tables.
+   * JSON's null becomes MessagePack's nil, which leaves holes.
+   */
+  roundTrips(): string[] {
+    const decoded = `cjson.decode(${quoted(Buffer.from(this.largeJson()))})`;
+    const unpacked = `cmsgpack.unpack(cmsgpack.pack(${decoded}))`;
+    const precision = this.random.between(1, 14);
+    return [
+      `cjson.encode(${decoded}), cmsgpack.pack(${decoded})`,
+      `cmsgpack.pack((${unpacked})), cmsgpack.pack(extend(${decoded})), cmsgpack.pack(extend(${unpacked}))`,
+      `(function(json) json.encode_number_precision(${precision}) return json.encode(${decoded}) end)(cjson.new())`,
+    ];
+  }
+
+  /** Returns calls that decode every prefix of a JSON and of a MessagePack input, and damaged copies of both. */
+  damagedDecodings(): string[] {
+    const variants = (bytes: Buffer): string[] =>
+      [...bytes.subarray(0, 60).keys()]
+        .flatMap((length) => [bytes.subarray(0, length), this.damaged(bytes)])
+        .map(quoted);
+    return [
+      ...variants(Buffer.from(this.json(2), "latin1")).map((input) => `cjson.decode(${input})`),
+      ...variants(this.msgpack(2)).map((input) => `cmsgpack.unpack(${input})`),
+    ];
+  }
+
   /** Returns a copy of `bytes` that is unchanged, truncated or has a few bytes replaced. */
   damaged(bytes: Buffer): Buffer {
     const { random } = this;
@@ -387,6 +435,10 @@ export class LuaExpressions {
 export function scriptOf(calls: readonly string[]): string {
   return `
 local function nest(depth, value) for _ = 1, depth do value = {value} end return value end
+local function extend(value)
+  if type(value) == "table" then for i = 1, 5 do value[#value + 1] = i value["new" .. i] = i end end
+  return value
+end
 local function show(value, depth)
   local kind = type(value)
   if kind == "number" then return string.format("%.17g", value) end

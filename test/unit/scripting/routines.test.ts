@@ -155,3 +155,31 @@ test("large arguments are collected as fast as they arrive", () => {
     expect(peer.ask("EVAL", "return #ARGV[1]", 0, argument)).toBe(`:${argument.length}\r\n`);
   }
 });
+
+test("decoded values survive every phase of the collector", () => {
+  const script = `
+    local items = {}
+    for i = 1, 2000 do items[i] = '{"a' .. i .. '":["b' .. i .. '",{"c":"d\\\\n' .. i .. '"}]}' end
+    local text = '[' .. table.concat(items, ',') .. ']'
+    items = nil
+    for pause = 50, 200, 10 do
+      collectgarbage('setpause', pause)
+      local value = cmsgpack.unpack(cmsgpack.pack(cjson.decode(text)))
+      collectgarbage()
+      assert(cjson.encode(value) == text)
+    end
+    return 1`;
+  expect(new Peer(bareNode(scope)).ask("EVAL", script, 0)).toBe(":1\r\n");
+});
+
+test("an encoder's failure does not leak its buffer", () => {
+  const peer = new Peer(bareNode(scope, { "lua-memory-limit": "32mb" }));
+  const script = `
+    local text = ('x'):rep(1e6)
+    for i = 1, 100 do assert(select(2, pcall(cjson.encode, {text, type})):find('type not supported')) end
+    local many = {}
+    for i = 1, 100 do many[i] = text end
+    return {select(2, pcall(cjson.encode, many)), select(2, pcall(cmsgpack.pack, many)), #cmsgpack.pack(text)}`;
+  const error = "$17\r\nnot enough memory\r\n";
+  expect(peer.ask("EVAL", script, 0)).toBe(`*3\r\n${error}${error}:1000005\r\n`);
+});
