@@ -1,5 +1,7 @@
 // Converts common numbers from and to text. The interpreter's C library computes with 128-bit floats, which
 // WebAssembly has to emulate, so that one conversion costs as much as a whole command.
+import { renderRounded } from "../base/doubletext";
+import { renderUnsigned } from "../base/integers";
 import { luaO_str2d, sprintf } from "./interpreter";
 
 const MINUS: u32 = 45;
@@ -49,41 +51,19 @@ function divide(dividend: u64, divisor: u64): f64 {
 /** Replaces sprintf, whose result the interpreter never uses. */
 export function formatNumber(output: usize, format: usize, args: usize): void {
   const isLuaFormat = load<u32>(format) == 0x34312e25 && load<u16>(format, 4) == 0x67;
-  if (!isLuaFormat || writeNumber(output, load<f64>(args)) == 0) sprintf(output, format, args);
+  if (isLuaFormat && isFinite(load<f64>(args)))
+    store<u8>(output + writeNumber(output, load<f64>(args), 14), 0);
+  else sprintf(output, format, args);
 }
 
-/**
- * Writes a number in Lua's format, `%.14g`, and a NUL. Returns the number's length, which is at most 20. Returns 0 if
- * the number may need an exponent, or exact arithmetic for rounding.
- */
-function writeNumber(output: usize, value: f64): usize {
+/** Writes a finite number like `%.<precision>g`, and returns its length, which is at most 21. */
+export function writeNumber(output: usize, value: f64, precision: i32): u32 {
   const size = abs(value);
-  let scaled = size;
-  let decimals: usize = 0;
-  if (size != trunc(size)) {
-    if (size < 1e-4) return 0;
-    for (let power: f64 = 10; scaled < 1e13; power *= 10, decimals++) scaled = size * power;
-    // The product is rounded once. That can move it onto a tie, but not across one.
-    if (scaled - trunc(scaled) == 0.5) return 0;
-  }
-  let digits = nearest(scaled);
-  if (!(digits < 1e14)) return 0;
-  for (; decimals > 0 && tenthOf(digits) * 10 == digits; decimals--) digits = tenthOf(digits);
-  let count: usize = 1;
-  for (let limit: f64 = 10; digits >= limit || count <= decimals; limit *= 10) count++;
-  const start = output + <usize>(reinterpret<i64>(value) < 0);
-  const end = start + count + <usize>(decimals > 0);
-  store<u8>(output, MINUS);
-  store<u8>(end, 0);
-  for (let at = end; at > start; digits = tenthOf(digits)) {
-    // Adding 2^52 leaves the digit in the mantissa.
-    store<u8>(--at, ZERO + <u32>reinterpret<u64>(digits - tenthOf(digits) * 10 + 4503599627370496.0));
-    if (at == end - decimals) store<u8>(--at, POINT);
-  }
-  return end - output;
-}
-
-/** Drops the last digit of an integer below 10^14. Bun compiles a 64-bit division to a far slower instruction. */
-function tenthOf(digits: f64): f64 {
-  return trunc(digits * 0.1);
+  const sign = u32(reinterpret<i64>(value) < 0);
+  store<u8>(output, MINUS); // overwritten if the value is positive
+  const isInteger = size == 0 || (precision == 14 && size < 1e14 && trunc(size) == size);
+  return (
+    sign +
+    (isInteger ? renderUnsigned(<i64>size, output + sign) : renderRounded(size, output + sign, precision))
+  );
 }

@@ -49,6 +49,14 @@ test.each([
   });
 });
 
+test("cjson encodes infinity and NaN as in Redis, in each mode", async () => {
+  const calls = ["'on'", "'null'", "'off'"].flatMap((mode) => [
+    `cjson.encode_invalid_numbers(${mode})`,
+    "cjson.encode({1 / 0, -1 / 0, 0 / 0, -(0 / 0), {[-1 / 0] = 1}})",
+  ]);
+  expect(await differences(calls)).toEqual([]);
+});
+
 test("the limits on nesting depth and on the number of results are the same as in Redis", async () => {
   const calls = [
     "cjson.encode_max_depth(1000000), cjson.decode_max_depth(1000000)",

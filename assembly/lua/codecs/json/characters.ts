@@ -16,3 +16,5 @@ export const OBJECT_END: u32 = 0x7d;
 export const NULL: u32 = 0x6c6c756e;
 export const TRUE: u32 = 0x65757274;
 export const FALSE: u64 = 0x65736c6166;
+export const INF: u32 = 0x666e69;
+export const NAN: u32 = 0x6e616e;

@@ -1,7 +1,7 @@
 // `cjson.encode`, byte for byte as in Redis. The encoder is iterative, so the depth that a script configures is not
 // limited by the runtime's stack.
-import { MAX_DOUBLE_BYTES, renderFloating, renderRounded } from "../../../base/doubletext";
-import { render } from "../../../base/integers";
+import { MAX_DOUBLE_BYTES } from "../../../base/doubletext";
+import { writeNumber } from "../../numbers";
 import { Message } from "../message";
 import { Output } from "../output";
 import { argument, argumentCount, STACK_SLOTS, Table, Type, Value } from "../values";
@@ -121,36 +121,29 @@ function writeKey(output: Output, options: Options, key: Value): void {
 
 function writeNumberKey(output: Output, options: Options, key: f64): void {
   output.byte(Char.QUOTE);
-  writeNumber(output, options, key);
+  writeDouble(output, options, key);
   output.byte(Char.QUOTE);
 }
 
 function writeScalar(output: Output, options: Options, value: Value): void {
   const type = value.type;
   if (type == Type.String) writeString(output, value.text, value.textLength);
-  else if (type == Type.Number) writeNumber(output, options, value.number);
+  else if (type == Type.Number) writeDouble(output, options, value.number);
   else if (type == Type.Boolean && value.content != 0) output.word(Char.TRUE, 4);
   else if (type == Type.Boolean) output.word(Char.FALSE, 5);
   else if (type == Type.Nil || (type == Type.LightUserdata && value.content == 0)) output.word(Char.NULL, 4);
   else raiseUnsupported(output.L, type, "type not supported");
 }
 
-/** Writes a number like C's `%.<precision>g`. */
-function writeNumber(output: Output, options: Options, value: f64): void {
-  const precision = options.encodePrecision;
-  const at = output.reserve(MAX_DOUBLE_BYTES);
-  if (value == 0 || !isFinite(value)) {
-    if (value == 0 || options.encodeInvalidNumbers == InvalidNumbers.Write)
-      output.at += renderFloating(value, at, false);
-    else if (options.encodeInvalidNumbers == InvalidNumbers.WriteNull) output.word(Char.NULL, 4);
-    else raiseUnsupported(output.L, Type.Number, "must not be NaN or Inf");
-  } else if (precision == 14 && abs(value) < 1e14 && trunc(value) == value) {
-    output.at += render(<i64>value, at);
-  } else {
-    const sign = u32(value < 0);
-    store<u8>(at, Char.MINUS); // overwritten if the value is positive
-    output.at += sign + renderRounded(abs(value), at + sign, precision);
-  }
+function writeDouble(output: Output, options: Options, value: f64): void {
+  if (isFinite(value)) {
+    const at = output.reserve(MAX_DOUBLE_BYTES);
+    output.at = at + writeNumber(at, value, options.encodePrecision);
+  } else if (options.encodeInvalidNumbers == InvalidNumbers.Write) {
+    if (value < 0) output.byte(Char.MINUS);
+    output.word(isNaN(value) ? Char.NAN : Char.INF, 3);
+  } else if (options.encodeInvalidNumbers == InvalidNumbers.WriteNull) output.word(Char.NULL, 4);
+  else raiseUnsupported(output.L, Type.Number, "must not be NaN or Inf");
 }
 
 function raiseUnsupported(L: usize, type: Type, reason: string): void {

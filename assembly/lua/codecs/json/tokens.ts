@@ -6,9 +6,6 @@ import { push, Type } from "../values";
 import * as Char from "./characters";
 import { LETTER_U, readString } from "./strings";
 
-/** Words as little-endian integers. */
-const INF: u32 = 0x666e69;
-const NAN: u32 = 0x6e616e;
 /** This many decimal digits always fit in a signed 64-bit integer. */
 const MAX_INTEGER_DIGITS: usize = 18;
 const CURRENT: usize = memory.data(32, 4);
@@ -152,7 +149,7 @@ function isInvalidNumber(text: usize): bool {
   const second = <u32>load<u8>(at, 1);
   if (load<u8>(at) == Char.ZERO) return (second | 0x20) == 0x78 || second - Char.ZERO < 10;
   const lowerCase = (load<u32>(at) & 0xffffff) | 0x202020;
-  return lowerCase == INF || lowerCase == NAN;
+  return lowerCase == Char.INF || lowerCase == Char.NAN;
 }
 
 /** Skips the letters, digits and underscores in parentheses that strtod allows after "nan". */
