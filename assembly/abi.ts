@@ -151,6 +151,50 @@ export const AHEAD_LOG_RECORD = 28;
 export const STATE_LOOKAHEAD_ARGV = 3072;
 export const MAX_LOOKAHEAD_ARGUMENTS = 128;
 
+// --- Direct calls: commands that a script runs without the host (calls/run.ts) -----------------------------
+/** u32: a CALLS_ constant. */
+export const STATE_CALL_MODE = 352;
+export const CALLS_CLOSED = 0;
+export const CALLS_OPEN = 1;
+/** Open for the keys that match one of STATE_CALL_PATTERNS. */
+export const CALLS_BY_PATTERN = 2;
+/** The host must complete a command: see STATE_CALL_ID, STATE_CALL_STATUS and STATE_LAST_REPLY_AT. */
+export const CALLS_UNFINISHED = 3;
+/** u32: the closed gates. */
+export const STATE_CALL_GATES = 356;
+/** u32: the slot of all keys, or NO_SLOT if they may be in any slot. */
+export const STATE_CALL_SLOT = 360;
+/** u32: non-zero if the host needs the records. */
+export const STATE_CALL_LOGGED = 364;
+/** u32: the host completes a call with a longer reply. At most MAX_DIRECT_REPLY_BYTES. */
+export const STATE_CALL_REPLY_BYTES = 368;
+/** u32: the number of entries in the journal. The host resets it to 0. */
+export const STATE_CALL_COUNT = 372;
+/** The command id (u32) and the return value (i32) of an unfinished call. */
+export const STATE_CALL_ID = 376;
+export const STATE_CALL_STATUS = 380;
+/** Glob patterns of | length u8 | bytes |, followed by a zero. */
+export const STATE_CALL_PATTERNS = 384;
+export const MAX_CALL_PATTERN_BYTES = 256;
+/** The words of an entry in the journal. The record's addresses are equal if the call has no record. */
+export const CALL_ID = 0;
+export const CALL_SLOT = 4;
+export const CALL_CHANGES = 8;
+export const CALL_RECORD_START = 12;
+export const CALL_RECORD_END = 16;
+export const CALL_ENTRY_BYTES = 20;
+export const MAX_DIRECT_ARGUMENTS = 256;
+/** The host copies a longer reply faster. */
+export const MAX_DIRECT_REPLY_BYTES = 2048;
+/** In place of a reply's length. */
+export const LEFT_TO_HOST = -1;
+/** Up to this many nested C calls of Lua use so little of the JavaScript stack that a command needs no check of the rest. */
+export const SHALLOW_C_CALLS = 16;
+/** Whether a command trims a stream. */
+export const TRIMS_NEVER = 0;
+export const TRIMS_ONLY = 1;
+export const TRIMS_AFTER_ADDING = 2;
+
 export const PAGE_BYTES = 65536;
 /** Not a client's write: a read, a background task, or data from a master or a file. */
 export const WRITE_NONE = 0;

@@ -3,6 +3,7 @@
 //
 // An export with the name of a function of the interpreter replaces that function.
 export { reallocate, resize as luaM_realloc_ } from "./allocator";
+export { callCommand, connectEngine, isInEngine } from "./calls";
 export { decode as decodeJson } from "./codecs/json/decode";
 export { encode as encodeJson } from "./codecs/json/encode";
 export { pack } from "./codecs/msgpack/encode";

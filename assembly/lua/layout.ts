@@ -1,6 +1,6 @@
 // The fields of Lua 5.1's structs that the routines use, as byte offsets in a 32-bit build.
 //
-//   lua_State     8 top of the stack | 12 first argument | 16 global state | 20 current call
+//   lua_State     8 top of the stack | 12 first argument | 16 global state | 20 current call | 52 nested C calls
 //   CallInfo      8 end of the reserved stack slots
 //   global_State  0 string buckets | 4 string count | 8 bucket count | 16 allocator state | 20 current white
 //                 40 objects to mark again | 64 collection threshold | 68 bytes in use
@@ -17,6 +17,7 @@ export const TOP: usize = 8;
 export const BASE: usize = 12;
 export const GLOBAL: usize = 16;
 export const CALL: usize = 20;
+export const C_CALLS: usize = 52;
 
 export const CALL_LIMIT: usize = 8;
 

@@ -69,8 +69,7 @@ function runRequest(index: u32): i32 {
   store<u32>(STATE_LACKED_RUN, 0);
   store<u32>(STATE_LAST_REPLY_AT, Reply.written());
   setKnownHash(load<u32>(key), load<u32>(key, 4), Ahead.hash(index));
-  const command = load<u32>(record, AHEAD_COMMAND);
-  const status = ASC_NO_ASSERT ? runCommand(command) : runWithChecks(command);
+  const status = runCheckedCommand(load<u32>(record, AHEAD_COMMAND));
   store<i32>(record, status, AHEAD_STATUS);
   return status;
 }
@@ -85,7 +84,9 @@ function copyRecord(index: u32, at: usize): usize {
   return at + 4 + length;
 }
 
-function runWithChecks(command: u32): i32 {
+/** Like `runCommand`. The debug engine adds the checks that surround a call from the host. */
+export function runCheckedCommand(command: u32): i32 {
+  if (ASC_NO_ASSERT) return runCommand(command);
   const modifications = modificationCount();
   const status = runChecked(command);
   assert(

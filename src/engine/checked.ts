@@ -97,7 +97,8 @@ type Call = (...args: number[]) => unknown;
 export function withChecks(exports: Exports): Exports {
   const checks = exports as Exports & Checks;
   const all = Object.entries(exports).map(([name, value]): [string, unknown] => {
-    if (typeof value !== "function") return [name, value];
+    // Lua calls `runDirectCall` through its function table, which cannot store a wrapper.
+    if (typeof value !== "function" || name === "runDirectCall") return [name, value];
     const call = countingModifications(checks, value as Call, MODIFIED_FROM[name]);
     if (value.length === 0) {
       const checkedCall = wrapCall(checks.noteRequest, call, checks.checkRequest);

@@ -28,6 +28,16 @@ const MAX_ARGUMENTS_KEPT_ON_STACK = 64;
 /** The hook alone would notice a slow script only after thousands of calls. With this fuel, it takes eight. */
 const COSTLY_CALL_FUEL = POLL_INTERVAL / 8;
 
+/** The engine's functions for direct calls, in the order of assembly/lua/calls.ts. */
+const ENGINE_FUNCTIONS = [
+  "beginDirectCall",
+  "addDirectString",
+  "continueDirectString",
+  "addDirectNumber",
+  "runDirectCall",
+  "readDirectReply",
+] as const;
+
 const DEBUG = 0;
 const WARNING = 3;
 /**
@@ -67,7 +77,7 @@ export function pushRedisApi(
     (at) => {
       requireRunning(at, "redis.call/pcall");
       lua.enterServer(at);
-      const problem = callArgs.copyFromStack(at, lua);
+      const problem = host.isCallUnfinished ? undefined : callArgs.copyFromStack(at, lua);
       const isLong = requests.memory.u32[ARGC]! > MAX_ARGUMENTS_KEPT_ON_STACK;
       const error = problem === undefined ? host.call() : BAD_ARGUMENTS[problem];
       lua.leaveServer();
@@ -90,8 +100,6 @@ export function pushRedisApi(
     };
 
   const functions: Readonly<Record<string, HostFunction>> = {
-    call: call(true),
-    pcall: call(false),
     sha1hex: (at) => {
       if (api.lua_gettop(at) !== 1) raise(at, "ERR wrong number of arguments");
       lua.spendFuel(api.lua_objlen(at, 1));
@@ -184,6 +192,12 @@ export function pushRedisApi(
     REDIS_VERSION_NUM: (major << 16) | (minor << 8) | patch,
   };
   api.lua_createtable(L, 0, 32);
+  const engineIndexes = ENGINE_FUNCTIONS.map((name) => lua.addToTable(requests.memory.wasm[name]));
+  api.connectEngine(engineIndexes[0]!);
+  for (const name of ["call", "pcall"]) {
+    lua.pushClosure(L, lua.addFunction(call(name === "call")), 0, api.callCommand);
+    api.lua_setfield(L, -2, lua.name(name));
+  }
   for (const [name, run] of Object.entries(functions)) lua.register(L, name, run);
   for (const [name, value] of Object.entries(numbers)) {
     api.lua_pushnumber(L, value);

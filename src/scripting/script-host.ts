@@ -14,6 +14,8 @@ export interface ScriptHost {
    * arena at `replyAt`.
    */
   call(): string | undefined;
+  /** True if the engine has already run the current command. The argv table then has its arguments for `call`. */
+  readonly isCallUnfinished: boolean;
   /**
    * Called periodically to decide whether the running script continues, is suspended or is aborted.
    * @param canSuspend true if the script can be suspended at this point

@@ -70,6 +70,10 @@ export interface LuaApi {
   readonly unpack: unknown;
   readonly unpackLimit: unknown;
   readonly unpackOne: unknown;
+  readonly callCommand: unknown;
+  connectEngine(firstIndex: number): void;
+  /** Like `Lua.isInServer`, for a direct call of the engine. */
+  isInEngine(): number;
   storeString(L: Pointer, table: Pointer, index: number, bytes: Pointer, length: number): void;
 
   lua_gettop(L: Pointer): number;

@@ -3,6 +3,7 @@
 //
 // When Lua's memory grows, its views, such as `bytes`, are replaced. Read them again after any call
 // into Lua.
+import { SHALLOW_C_CALLS } from "../../../assembly/abi.ts";
 import { bytesOf, byteText } from "../../resp/byte-text.ts";
 import {
   LUA_ERRMEM,
@@ -46,11 +47,6 @@ const ALLOCATOR_BYTES = 140;
  * the threads that resumed this thread.
  */
 export const C_CALLS = 52;
-/**
- * Up to this many nested C calls use so little of the JavaScript stack that `enterServer` need not check the
- * remaining stack space.
- */
-const SHALLOW_C_CALLS = 16;
 
 export class Lua {
   readonly api: LuaApi;

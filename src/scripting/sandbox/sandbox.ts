@@ -320,7 +320,8 @@ export class Sandbox {
    * Rethrows an exception that indicates a bug in the server.
    */
   #handleException(error: unknown): ScriptFailure {
-    if (this.lua.isInServer && !(error instanceof ReplyError)) throw error;
+    const isInServer = this.lua.isInServer || this.lua.api.isInEngine() !== 0;
+    if (isInServer && !(error instanceof ReplyError)) throw error;
     const text = error instanceof LuaOutOfMemory ? OUT_OF_SCRIPT_MEMORY : describeException(error);
     this.#break(text);
     return failureOf(text);

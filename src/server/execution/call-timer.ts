@@ -108,6 +108,12 @@ export class CallTimer {
     this.#calls++;
   }
 
+  /** Adds a call that has run since the start of the current measurement, whatever its command. */
+  addUntimed(id: number): void {
+    this.areQuick &&= this.#isQuick[id] === 1;
+    this.add(id);
+  }
+
   /** Like `stop`, after a call that has handled a large value. That call gets nearly all of the time. */
   stopAfterLargeValue(client: ClientConnection): void {
     this.#isLastLarge = true;

@@ -133,7 +133,7 @@ export class CommandRunner {
   prepareRequest(client: ClientConnection, argc: number, knownId = UNKNOWN): number {
     const { requests, table } = this.parts;
     const { bytes, u32 } = requests.memory;
-    this.#prepareClient(client);
+    this.prepareClient(client);
     u32[ARGC] = argc;
     u32[SLOT] = NO_SLOT;
     if (knownId !== UNKNOWN) return knownId;
@@ -141,7 +141,7 @@ export class CommandRunner {
     return id === UNKNOWN && client.isMaster ? table.resolveAny(bytes, u32, requests.argv, argc) : id;
   }
 
-  #prepareClient(client: ClientConnection): void {
+  prepareClient(client: ClientConnection): void {
     const { u32 } = this.parts.requests.memory;
     u32[DB] = client.database;
     u32[PROTOCOL] = client.replyProtocol;
@@ -151,6 +151,16 @@ export class CommandRunner {
 
   isInEngine(id: number): boolean {
     return this.#inEngine[id] === 1;
+  }
+
+  /** Returns the index of an engine command in the engine's function table. */
+  functionIndexOf(id: number): number {
+    return this.#firstCommand + id;
+  }
+
+  /** Returns a WRITE_ constant. */
+  writeKindOf(id: number): number {
+    return this.#writeKinds[id]!;
   }
 
   /** Runs the admitted request in the argv table. `source` has the position of its bytes. */
@@ -173,7 +183,7 @@ export class CommandRunner {
   runStaged(client: ClientConnection, from: number, to: number, isLogged: boolean): number {
     const { memory } = this.parts.requests;
     const limit = memory.u32[STRING_MAX]!;
-    this.#prepareClient(client);
+    this.prepareClient(client);
     if (client.isMaster) memory.u32[STRING_MAX] = LARGEST_STRING;
     const last = memory.wasm.runRequests(from, to, isLogged ? 1 : 0);
     memory.u32[STRING_MAX] = limit;

@@ -3,6 +3,9 @@
 // commands overwrite the argv table of the request that runs the script, and `end` restores it.
 import {
   STATE_ARGC,
+  STATE_CALL_ID,
+  STATE_CALL_STATUS,
+  STATE_LAST_REPLY_AT,
   STATE_DB,
   STATE_NO_TOUCH,
   STATE_PROTOCOL,
@@ -17,10 +20,11 @@ import { Decoder } from "../../resp/decoder.ts";
 import { STALE_FOR_SCRIPT } from "../../resp/errors.ts";
 import type { ScriptFlag } from "../../scripting/shebang.ts";
 import type { ClientConnection } from "../connections/client.ts";
-import { POSTPONE, PRE_RUN_GATES } from "../base/gates.ts";
+import { NEEDS_MEMORY, NEEDS_WRITES_UNPAUSED, POSTPONE, PRE_RUN_GATES } from "../base/gates.ts";
 import type { CallTimer } from "./call-timer.ts";
 import type { CommandRunner } from "./command-runner.ts";
 import type { RouteRejection, Router } from "./router.ts";
+import { type DirectCallParts, DirectCalls } from "./scripting/direct-calls.ts";
 import { PartialCalls } from "./scripting/partial-calls.ts";
 import { type PermissionParts, permissionsOf, type ScriptPermissions } from "./scripting/permissions.ts";
 import type { Parts } from "./parts.ts";
@@ -44,6 +48,7 @@ const DOWN_FOR_WRITES =
 
 interface ScriptCallParts
   extends
+    DirectCallParts,
     PermissionParts,
     Parts<
       | "acl"
@@ -74,6 +79,9 @@ export class ScriptCalls {
   /** Set if the script must fail with this error, even if it catches the error of its call. */
   abortError: string | undefined;
   readonly #partialCalls: PartialCalls;
+  readonly #direct: DirectCalls;
+  /** The script may call commands directly. */
+  #allowsDirect = false;
   #client: ClientConnection | undefined;
   #permissions!: ScriptPermissions;
   /** Memory usage exceeded `maxmemory` when the script began. */
@@ -103,6 +111,7 @@ export class ScriptCalls {
   ) {
     this.#savedRequest = new SavedRequest(parts.requests);
     this.#partialCalls = new PartialCalls(parts);
+    this.#direct = new DirectCalls(parts, runner);
   }
 
   get client(): ClientConnection | undefined {
@@ -114,7 +123,8 @@ export class ScriptCalls {
     this.#permissions = permissionsOf(this.parts, client, flags, isReadOnly);
   }
 
-  begin(client: ClientConnection): void {
+  /** @param allowsDirect false if the caller must see each call */
+  begin(client: ClientConnection, allowsDirect: boolean): void {
     const { requests } = this.parts;
     const { u32 } = requests.memory;
     this.#savedRequest.save();
@@ -126,7 +136,9 @@ export class ScriptCalls {
     this.#earlierRouter = undefined;
     this.#wasAsking = client.asking;
     client.scriptTimeUs = undefined;
+    this.#allowsDirect = allowsDirect;
     this.#enter(client, client.database);
+    this.#openDirect(client);
   }
 
   /** Continues a suspended script after `end`. */
@@ -147,7 +159,25 @@ export class ScriptCalls {
 
   /** Keeps the time spent in Lua out of the next command's duration. */
   excludeScriptTime(): void {
+    this.closeDirect();
     this.runner.timer.stop();
+  }
+
+  #openDirect(client: ClientConnection): void {
+    if (!this.#allowsDirect || this.abortError !== undefined || this.#earlierRouter !== undefined) return;
+    // These gates select the commands that `#refusal` examines.
+    const writes = this.#permissions.isReadOnly ? NEEDS_WRITES_UNPAUSED : 0;
+    this.#direct.open(client, this.#slot, writes | (this.#lacksMemory ? NEEDS_MEMORY : 0));
+  }
+
+  /** Counts and logs the direct calls. The script's next call goes through the host. */
+  closeDirect(): void {
+    if (this.#client !== undefined && this.#direct.close(this.#client)) this.hasWritten = true;
+  }
+
+  /** True if the engine has run the current call, which now needs `call` only to be completed. */
+  get isCallUnfinished(): boolean {
+    return this.#direct.isUnfinished;
   }
 
   #enter(client: ClientConnection, database: number): void {
@@ -190,8 +220,26 @@ export class ScriptCalls {
 
   /** Runs the command in the argv table. If it is rejected, returns the error, one character per byte. */
   call(): string | undefined {
+    const { isCallUnfinished } = this;
+    this.closeDirect();
+    return isCallUnfinished ? void this.#completeDirect(this.#client!) : this.#admitAndRun(this.#client!);
+  }
+
+  #completeDirect(client: ClientConnection): void {
+    const { memory, table } = this.parts;
+    const { writtenBytes } = client;
+    const id = memory.getU32(STATE_CALL_ID);
+    const replyAt = memory.getU32(STATE_LAST_REPLY_AT);
+    if ((table.flags[id]! & flagBit.write) !== 0) this.hasWritten = true;
+    this.runner.timer.addUntimed(id);
+    this.runner.complete(client, id, this.#source, memory.getU32(STATE_CALL_STATUS) | 0, replyAt);
+    this.wasCostly = false;
+    this.replyAt = client.writtenBytes === writtenBytes ? replyAt : 0;
+    this.#openDirect(client);
+  }
+
+  #admitAndRun(client: ClientConnection): string | undefined {
     const { gates, replies, requests, router, stats } = this.parts;
-    const client = this.#client!;
     const argc = requests.memory.u32[ARGC]!;
     const id = this.runner.prepareRequest(client, argc);
     if (id === UNKNOWN) {
@@ -217,6 +265,8 @@ export class ScriptCalls {
     this.runner.run(client, id, this.#source);
     this.wasCostly = (this.parts.table.flags[id]! & flagBit.module) !== 0;
     this.replyAt = client.writtenBytes === writtenBytes ? replyAt : 0; // earlier replies may be sent
+    this.#openDirect(client);
+    this.#direct.learn(id);
     return undefined;
   }
 

@@ -87,13 +87,13 @@ export function link(
     if (places.includes(replaced)) places[places.indexOf(replaced)] = appended;
     places[index] = replaced;
   }
+  const typeCount = countOf(interpreter, TYPE_SECTION);
   const firstGlobal = countOf(interpreter, GLOBAL_SECTION);
   for (const [i, body] of own.entries())
     bodies[places[imported.length + i]!] = adapt(
-      relocate(body, (at) => IMPORTED_FUNCTIONS + places[at]!, firstGlobal),
+      relocate(body, (at) => IMPORTED_FUNCTIONS + places[at]!, firstGlobal, typeCount),
     );
 
-  const typeCount = countOf(interpreter, TYPE_SECTION);
   const types = entriesOf(routines, TYPE_SECTION, (cursor) =>
     Buffer.concat([Uint8Array.of(cursor.byte()), sized(cursor.sized()), sized(cursor.sized())]),
   );

@@ -128,20 +128,20 @@ export function prefixLoops(body: Uint8Array, code: Uint8Array): Uint8Array {
  * Returns a function body with the indexes of another module.
  * @param functionOf maps the index of a called function
  * @param firstGlobal the new index of global 0
+ * @param firstType the new index of type 0
  */
 export function relocate(
   body: Uint8Array,
   functionOf: (index: number) => number,
   firstGlobal: number,
+  firstType: number,
 ): Uint8Array {
   const moveGlobal = (index: Uint8Array): Uint8Array => encoded(firstGlobal + new Cursor(index).number());
   return rewriteOperands(body, {
     [CALL]: (index) => encoded(functionOf(new Cursor(index).number())),
     [GLOBAL_GET]: moveGlobal,
     [GLOBAL_SET]: moveGlobal,
-    [CALL_INDIRECT]: () => {
-      throw new Error("cannot relocate a call through the function table");
-    },
+    [CALL_INDIRECT]: (type) => Buffer.concat([encoded(firstType + new Cursor(type).number()), encoded(0)]),
   });
 }
 

@@ -218,9 +218,9 @@ export class NodeScripting implements Scripting, ScriptHost {
     if (client.tracking !== undefined && this.parts.config.compatVersion === "7.0")
       client.scriptKeys = declaredKeys(args, keyCount);
     this.#marksError = client.boundDatabase !== 0 && !client.isExecuting;
-    calls.begin(client);
-    changes.deferUnit();
     const isLimited = this.#writeLimitBytes > 0 && !client.isMaster;
+    calls.begin(client, !isLimited);
+    changes.deferUnit();
     this.#maxWrittenBytes = isLimited ? this.#writtenBytes + this.#writeLimitBytes : 0;
     this.parts.longScripts.begin(client, kind, calls);
     if (isNewlyLoaded) calls.excludeScriptTime(); // excludes compilation
@@ -256,6 +256,7 @@ export class NodeScripting implements Scripting, ScriptHost {
   #endSlice(stop: ScriptStop | undefined): void {
     const { calls } = this;
     const { changes } = this.parts;
+    calls.closeDirect();
     changes.handleEvents();
     if (this.#excludedReaders.length > 0) changes.excludeReaders([]);
     calls.end();
@@ -304,8 +305,11 @@ export class NodeScripting implements Scripting, ScriptHost {
   }
 
   set protocol(version: 2 | 3) {
+    const { client } = this.calls;
     this.#protocol = version;
-    if (this.calls.client !== undefined) this.calls.client.replyProtocol = version;
+    if (client === undefined || client.replyProtocol === version) return;
+    this.calls.closeDirect();
+    client.replyProtocol = version;
   }
 
   get isRunning(): boolean {
@@ -323,6 +327,10 @@ export class NodeScripting implements Scripting, ScriptHost {
   get #writtenBytes(): number {
     const { changes } = this.parts;
     return changes.loggedBytes + changes.log.pendingBytes;
+  }
+
+  get isCallUnfinished(): boolean {
+    return this.calls.isCallUnfinished;
   }
 
   get replyAt(): number {
@@ -347,6 +355,7 @@ export class NodeScripting implements Scripting, ScriptHost {
   }
 
   replicateTo(readers: number): void {
+    this.calls.closeDirect();
     const excludedReaders: PropagationTarget[] = [];
     if ((readers & REPLICATE_AOF) === 0) excludedReaders.push("file");
     if ((readers & REPLICATE_REPLICAS) === 0) excludedReaders.push("replicas");
