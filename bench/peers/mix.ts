@@ -61,7 +61,7 @@ function atDepths(
 
 const WORKLOADS: readonly Workload[] = [
   ...atDepths("plain", singleNode, PLAIN, [16, 4, 1]),
-  ...atDepths("restricted user and AOF", withUser(loggedNode), RESTRICTED, [16]),
+  ...atDepths("restricted user and AOF", withUser(loggedNode), RESTRICTED, [16, 1]),
   ...atDepths("restricted user, AOF and replica", withUser(replicatedMaster), RESTRICTED, [16, 4, 1]),
 ];
 

@@ -49,6 +49,11 @@ export class WriteBatch implements OutputBuffer {
     return true;
   }
 
+  /** Ends direct writes, because several connections have input now. Each direct write may need a write of the AOF. */
+  expectSeveral(): void {
+    this.#isShared = true;
+  }
+
   afterAll(then: () => void): void {
     this.flush();
     then();

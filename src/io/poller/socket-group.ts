@@ -5,6 +5,7 @@
 // A request may pause or close a later socket of its group. The input that was read ahead from that socket then
 // takes the path of a chunk from the runtime.
 import { copyBytes } from "../../resp/copies.ts";
+import { writeBatch } from "../output/write-batch.ts";
 import type { SocketSource } from "../transport/transport.ts";
 import type { SocketSet } from "./epoll.ts";
 import type { PolledSocket, SocketReader } from "./polled-socket.ts";
@@ -62,6 +63,7 @@ export class SocketGroup implements SocketSource {
     this.#count = this.#from = 0;
     if (count === 1) return this.#runMember(0, 0);
     if (count === 0) return;
+    writeBatch.expectSeveral();
     const length = this.#readAhead(count);
     this.listener?.beginGroup(this.#input, length);
     for (let i = 0; i < count; i++) this.#runMember(i, this.#inputEnds[i]!);

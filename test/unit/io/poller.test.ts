@@ -1,5 +1,6 @@
 // Tests the poller's loop and its switching, with a fake clock, fake sockets and a fake runtime.
 import { expect, test } from "bun:test";
+import { replaceWriteBatch, WriteBatch, writeBatch } from "../../../src/io/output/write-batch.ts";
 import { PendingTimeouts } from "../../../src/io/poller/pending-timeouts.ts";
 import type { SocketSource } from "../../../src/io/transport/transport.ts";
 import { Poller } from "../../../src/io/poller/poller.ts";
@@ -273,4 +274,22 @@ test("an idle wait does not delay a callback", () => {
   runSlice();
   runSlice();
   expect([log, system.nowMs]).toEqual([["flush"], 0.125]);
+});
+
+test("sockets that are ready together share one write of the AOF, even after a single active connection", async () => {
+  const [earlier, batch] = [writeBatch, new WriteBatch()];
+  const reply = (): boolean => batch.take({ write() {} }, new Uint8Array(1), 0, 1);
+  const isBatched: boolean[] = [];
+  reply();
+  await new Promise((resolve) => void setImmediate(resolve));
+  const { waits, open, runSlice } = setUp();
+  for (const fd of [10, 11]) open(fd, () => void isBatched.push(reply()));
+  waits.push({ 10: "alone" }, { 10: "first", 11: "second" });
+  replaceWriteBatch(batch);
+  try {
+    runSlice();
+  } finally {
+    replaceWriteBatch(earlier);
+  }
+  expect(isBatched).toEqual([false, true, true]);
 });
