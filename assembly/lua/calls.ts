@@ -79,7 +79,7 @@ function pushReply(L: usize): void {
   if (type == 0x2b) return pushStatus(L);
   const number = readInteger();
   if (type == 0x3a) push(L, Type.Number).number = <f64>number;
-  else if (number < 0) C.lua_pushboolean(L, false);
+  else if (number < 0) push(L, Type.Boolean).content = 0;
   else if (type == 0x2a) pushArray(L, <u32>number);
   else pushString(L, takeBytes(<u32>number), <u32>number);
 }

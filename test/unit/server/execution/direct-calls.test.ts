@@ -234,3 +234,12 @@ test("the writes before a failure of the interpreter are logged", () => {
   const code = "for i = 1, 10 do redis.call('INCR', KEYS[1]) end return string.rep('v', 2^30)";
   expect(compare([["EVAL", code, 1, "k"]], { directives: { "lua-memory-limit": "32mb" } })).toBe(9);
 });
+
+test("a failure of the engine in a direct call is not taken for a failure of the interpreter", () => {
+  const node = bareNode(scope);
+  const peer = new Peer(node);
+  using indexOf = spyOn(CommandRunner.prototype, "functionIndexOf");
+  peer.must(...repeated("'INCR', KEYS[1]"));
+  node.memory.wasm.table.set(indexOf.mock.results[0]!.value as number, null);
+  expect(() => peer.ask(...repeated("'INCR', KEYS[1]"))).toThrow();
+});
