@@ -1,6 +1,7 @@
 // Lists all benchmarks with their name, topic, required programs and estimated duration.
 import { run as apps } from "./apps/index.ts";
 import { run as bigkey, runLarge as bigfields } from "./bigkey.ts";
+import { run as clients } from "./clients.ts";
 import { run as bus } from "./cluster/bus.ts";
 import { run as crowd } from "./cluster/crowd.ts";
 import { run as failover } from "./cluster/failover.ts";
@@ -83,6 +84,12 @@ export const CASES: Readonly<Record<string, Case>> = {
     run: survey,
     seconds: 300,
     topic: "a typical form of every command, compared with the best installed peer",
+    needs: [],
+  },
+  clients: {
+    run: clients,
+    seconds: 60,
+    topic: "10 000 clients that connect or send at once, compared with the best installed peer",
     needs: [],
   },
   node: {
@@ -276,6 +283,7 @@ export const HEADLINE: Readonly<Record<string, Case>> = {
   survey: CASES["survey"]!,
   scripts: CASES["scripts"]!,
   peers: CASES["peers"]!,
+  clients: CASES["clients"]!,
   node: CASES["node"]!,
   memory: CASES["memory"]!,
   overhead: CASES["overhead"]!,

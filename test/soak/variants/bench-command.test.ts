@@ -18,6 +18,7 @@ test("the default is the headline comparison, `all` selects every benchmark, and
     "survey",
     "scripts",
     "peers",
+    "clients",
     "node",
     "memory",
     "overhead",
@@ -95,6 +96,14 @@ test("a run names missing peers, shows the change against a result file and then
     load,
     "floor",
   ]);
+});
+
+test("the benchmark of many clients fits a low limit on open files", async () => {
+  const file = `${tempDir(scope)}/figures.json`;
+  const limited = ["sh", "-c", 'ulimit -n 200 && exec "$@"', "sh"];
+  const { code, output } = await run([...limited, ...BENCH, "clients", "--quick", "--json", file], {}, 100_000);
+  expect(output).toMatch(/^72 clients at once: wait of a PING[^]*^ {2}first burst +\d/m);
+  expect(code).toBe(0);
 });
 
 test("progress continues while a benchmark blocks the main thread", async () => {
