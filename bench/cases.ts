@@ -88,7 +88,7 @@ export const CASES: Readonly<Record<string, Case>> = {
   },
   clients: {
     run: clients,
-    seconds: 60,
+    seconds: 70,
     topic: "10 000 clients that connect or send at once, compared with the best installed peer",
     needs: [],
   },

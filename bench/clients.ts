@@ -20,7 +20,8 @@ const CLIENTS = { full: 10_000, quick: 100 };
 const OTHER_FILES = 128;
 /** The pause before the first burst, in which a server finishes the work for the new connections. */
 const IDLE_MS = { full: 1500, quick: 0 };
-const REPEATED_BURSTS = 5;
+/** Enough bursts for slotmesh's poller to adopt the sockets, so that the mean includes that work. */
+const REPEATED_BURSTS = 10;
 
 const GET = encodeRequest(["GET", "key"]);
 const INFO = encodeRequest(["INFO"]);
@@ -57,7 +58,12 @@ function sendBurst(sockets: Sockets, count: number, request: Uint8Array): { ping
   return { pingMs: pingMs! };
 }
 
-async function measureRound(scope: Scope, server: BenchedServer, count: number, idleMs: number): Promise<Round> {
+async function measureRound(
+  scope: Scope,
+  server: BenchedServer,
+  count: number,
+  idleMs: number,
+): Promise<Round> {
   const pid = server.pids[0]!;
   let sockets: Sockets | undefined;
   const measureBurst = (request: Uint8Array): Burst => {
@@ -83,7 +89,8 @@ function present(rounds: ReadonlyMap<string, readonly Round[]>, count: number): 
     note: "each client sends one request per burst; the first burst follows an idle time; medians of interleaved rounds",
     columns: ["load", ...rounds.keys(), "ratio"],
     rows: LOADS.map((load) => {
-      const valueOf = (round: Round): number => median(round[load].map((burst) => burst[field]));
+      const valueOf = (round: Round): number =>
+        round[load].reduce((sum, burst) => sum + burst[field], 0) / round[load].length;
       const series = new Map(Array.from(rounds, ([name, own]) => [name, own.map(valueOf)]));
       const cells = Array.from(series, ([name, values]) =>
         compact((figures[`${load}: ${name}, ${label}`] = median(values))),
@@ -112,7 +119,9 @@ export function run({ isQuick, rounds }: Options): Promise<Findings> {
     const results = new Map(servers.map(({ name }): [string, Round[]] => [name, []]));
     for (let round = 0; round < rounds; round++) {
       for (const server of rotate(servers, round)) {
-        results.get(server.name)!.push(await withScope((inner) => measureRound(inner, server, count, IDLE_MS[size])));
+        results
+          .get(server.name)!
+          .push(await withScope((inner) => measureRound(inner, server, count, IDLE_MS[size])));
         await untilIdle(server);
       }
     }

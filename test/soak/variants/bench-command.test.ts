@@ -101,7 +101,11 @@ test("a run names missing peers, shows the change against a result file and then
 test("the benchmark of many clients fits a low limit on open files", async () => {
   const file = `${tempDir(scope)}/figures.json`;
   const limited = ["sh", "-c", 'ulimit -n 200 && exec "$@"', "sh"];
-  const { code, output } = await run([...limited, ...BENCH, "clients", "--quick", "--json", file], {}, 100_000);
+  const { code, output } = await run(
+    [...limited, ...BENCH, "clients", "--quick", "--json", file],
+    {},
+    100_000,
+  );
   expect(output).toMatch(/^72 clients at once: wait of a PING[^]*^ {2}first burst +\d/m);
   expect(code).toBe(0);
 });
