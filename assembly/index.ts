@@ -138,11 +138,11 @@ export { hscan } from "./hash/scan";
 export { hexpire, hexpireat, hgetdel, hgetex, hpersist, hpexpire, hpexpireat } from "./hash/expire";
 export { hexpiretime, hpexpiretime, hpttl, httl } from "./hash/ttl";
 export { hsetex } from "./hash/setex";
-export { llen, lpop, lpush, lpushx, rpop, rpush, rpushx } from "./list/lists";
+export { blpop, brpop, llen, lpop, lpush, lpushx, rpop, rpush, rpushx } from "./list/lists";
 export { lpos } from "./list/pos";
 export { lindex, lrange } from "./list/read";
 export { linsert, lrem, lset, ltrim } from "./list/write";
-export { lmove, lmpop, rpoplpush } from "./list/move";
+export { blmove, brpoplpush, lmove, lmpop, rpoplpush } from "./list/move";
 export { zadd, zincrby, zrem } from "./zset/zsets";
 export { zcard, zcount, zlexcount, zmscore, zrank, zrevrank, zscore } from "./zset/read";
 export {
@@ -157,7 +157,7 @@ export {
   zrevrangebylex,
   zrevrangebyscore,
 } from "./zset/range";
-export { zmpop, zpopmax, zpopmin } from "./zset/pop";
+export { bzpopmax, bzpopmin, zmpop, zpopmax, zpopmin } from "./zset/pop";
 export { zrandmember } from "./zset/random";
 export { zdiff, zdiffstore, zinter, zintercard, zinterstore, zunion, zunionstore } from "./zset/operations";
 export { zscan } from "./zset/scan";

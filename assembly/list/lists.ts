@@ -1,6 +1,13 @@
-// LPUSH, RPUSH, LPUSHX, RPUSHX, LPOP, RPOP and LLEN.
-import { REFUSED_ARITY, REFUSED_NOT_POSITIVE, REFUSED_OUT_OF_MEMORY } from "../abi";
+// LPUSH, RPUSH, LPUSHX, RPUSHX, LPOP, RPOP and LLEN, and the shortcuts of BLPOP and BRPOP.
+import {
+  LEFT_TO_HANDLER,
+  REFUSED_ARITY,
+  REFUSED_NOT_POSITIVE,
+  REFUSED_OUT_OF_MEMORY,
+  TYPE_LIST,
+} from "../abi";
 import { Args } from "../wire/args";
+import { beginPop, canPopNow, endPop } from "../keyspace/blocking-pop";
 import { lookupWrite } from "../keyspace/expiry";
 import { canAllocate } from "../heap/heap";
 import { parse, parsedInteger } from "../base/integers";
@@ -132,6 +139,28 @@ function pop(fromFront: bool): i32 {
     notifyPop(Args.slot(), Args.ptr(1), Args.length(1), fromFront);
     return <i32>count;
   }
+  return popOne(fromFront);
+}
+
+/** BLPOP key [key ...] timeout */
+export function blpop(): i32 {
+  return popWithoutBlocking(true);
+}
+
+/** BRPOP key [key ...] timeout */
+export function brpop(): i32 {
+  return popWithoutBlocking(false);
+}
+
+function popWithoutBlocking(fromFront: bool): i32 {
+  if (!canPopNow(TYPE_LIST)) return LEFT_TO_HANDLER;
+  openToWrite();
+  const start = beginPop(1);
+  return endPop(start, popOne(fromFront), fromFront ? "LPOP" : "RPOP");
+}
+
+/** Removes an element from the list that the command has opened, and replies with it. Returns 1 or a REFUSED_ code. */
+function popOne(fromFront: bool): i32 {
   const at = endElement(fromFront);
   if (at == 0 || !replyOne(at)) return REFUSED_OUT_OF_MEMORY;
   popElement(fromFront);

@@ -1,14 +1,18 @@
-// LMOVE, RPOPLPUSH and LMPOP: the list commands that take more than one key.
+// LMOVE, RPOPLPUSH and LMPOP: the list commands that take more than one key. Also the shortcuts of BLMOVE and
+// BRPOPLPUSH.
 import {
+  LEFT_TO_HANDLER,
   RECORDED,
   REFUSED_COUNT_NOT_POSITIVE,
   REFUSED_NUMKEYS_NOT_POSITIVE,
   REFUSED_OUT_OF_MEMORY,
   REFUSED_SYNTAX,
+  TYPE_LIST,
 } from "../abi";
 import { Args, isWord } from "../wire/args";
 import { equal } from "../base/bytes";
 import { slotOf } from "../base/crc16";
+import { canPopNow } from "../keyspace/blocking-pop";
 import { lookupWrite } from "../keyspace/expiry";
 import { parse, parsedInteger } from "../base/integers";
 import { open, replyOne, notifyPop, notifyPush } from "./access";
@@ -32,6 +36,27 @@ export function lmove(): i32 {
 /** RPOPLPUSH source destination */
 export function rpoplpush(): i32 {
   return move(false, true);
+}
+
+/** BLMOVE source destination LEFT|RIGHT LEFT|RIGHT timeout */
+export function blmove(): i32 {
+  return canPopNow(TYPE_LIST) ? recordMove(lmove(), "LMOVE") : LEFT_TO_HANDLER;
+}
+
+/** BRPOPLPUSH source destination timeout */
+export function brpoplpush(): i32 {
+  return canPopNow(TYPE_LIST) ? recordMove(rpoplpush(), "RPOPLPUSH") : LEFT_TO_HANDLER;
+}
+
+/** Records the request under the non-blocking command's name, without its timeout. Returns the shortcut's result. */
+function recordMove(status: i32, name: string): i32 {
+  // After an eviction, the source may be gone. Only the handler can then block.
+  if (status < 0) return status == REFUSED_OUT_OF_MEMORY ? LEFT_TO_HANDLER : status;
+  const argc = Args.count() - 1;
+  Record.request(argc);
+  Record.text(name);
+  for (let i: u32 = 1; i < argc; i++) Record.bytes(Args.ptr(i), Args.length(i));
+  return status | RECORDED;
 }
 
 function move(fromFront: bool, toFront: bool): i32 {

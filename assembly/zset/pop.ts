@@ -1,10 +1,12 @@
-// ZPOPMIN, ZPOPMAX and ZMPOP: remove and return the members with the lowest or highest scores.
+// ZPOPMIN, ZPOPMAX and ZMPOP: remove and return the members with the lowest or highest scores. Also the shortcuts
+// of BZPOPMIN and BZPOPMAX.
 //
 // The reply is written before any member is removed, so running out of memory leaves the sorted set
 // unchanged.
 import {
   EVENT_ZPOPMAX,
   EVENT_ZPOPMIN,
+  LEFT_TO_HANDLER,
   RECORDED,
   REFUSED_COUNT_NOT_POSITIVE,
   REFUSED_NOT_POSITIVE,
@@ -12,9 +14,11 @@ import {
   REFUSED_OUT_OF_MEMORY,
   REFUSED_SYNTAX,
   REFUSED_WRONG_TYPE,
+  TYPE_ZSET,
 } from "../abi";
 import { Args, isWord } from "../wire/args";
 import { slotOf } from "../base/crc16";
+import { beginPop, canPopNow, endPop } from "../keyspace/blocking-pop";
 import { lookupWrite } from "../keyspace/expiry";
 import { parse, parsedInteger } from "../base/integers";
 import { RECORD_HEAD, Record } from "../wire/record";
@@ -64,6 +68,24 @@ function pop(isMax: bool): i32 {
   const done = popCells(zset, Args.slot(), 1, size, isMax, isNested);
   if (done < 0) Reply.truncate(start);
   return done;
+}
+
+/** BZPOPMIN key [key ...] timeout */
+export function bzpopmin(): i32 {
+  return popWithoutBlocking(false);
+}
+
+/** BZPOPMAX key [key ...] timeout */
+export function bzpopmax(): i32 {
+  return popWithoutBlocking(true);
+}
+
+function popWithoutBlocking(isMax: bool): i32 {
+  if (!canPopNow(TYPE_ZSET)) return LEFT_TO_HANDLER;
+  const zset = lookupWrite(Args.slot(), Args.ptr(1), Args.length(1));
+  Zset.open(zset);
+  const start = beginPop(2);
+  return endPop(start, popCells(zset, Args.slot(), 1, 1, isMax, false), isMax ? "ZPOPMAX" : "ZPOPMIN");
 }
 
 /**

@@ -1,6 +1,6 @@
 // Shared code for blocking commands such as BLPOP and BZPOPMIN. A blocking command replies immediately if one
 // of its keys has data. Otherwise the client blocks until one of the keys contains a value of the expected
-// type.
+// type. The engine serves the usual requests that need not wait (assembly/keyspace/blocking-pop.ts).
 import { TYPE_NONE } from "../../assembly/abi.ts";
 import type { Args } from "../engine/args.ts";
 import type { EngineCommand } from "../engine/exports.ts";

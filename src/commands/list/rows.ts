@@ -233,6 +233,7 @@ export const blockingLists = family("list", [
     syntax: "source:key destination:key wherefrom(LEFT | RIGHT) whereto(LEFT | RIGHT) timeout:double",
     summary: "Moves an element from one list to another, blocking while the source is empty.",
     run: blmove,
+    shortcut: engine.blmove,
   },
   {
     name: "blmpop",
@@ -256,6 +257,7 @@ export const blockingLists = family("list", [
     history: [FRACTION],
     summary: "Pops the head element of the first non-empty list, blocking while all are empty.",
     run: blpop,
+    shortcut: engine.blpop,
   },
   {
     name: "brpop",
@@ -268,6 +270,7 @@ export const blockingLists = family("list", [
     history: [FRACTION],
     summary: "Pops the tail element of the first non-empty list, blocking while all are empty.",
     run: brpop,
+    shortcut: engine.brpop,
   },
   {
     name: "brpoplpush",
@@ -281,5 +284,6 @@ export const blockingLists = family("list", [
     deprecated: { since: "6.2.0", replacedBy: "`BLMOVE` from `RIGHT` to `LEFT`" },
     summary: "Moves the tail element of a list to the head of another, blocking while the source is empty.",
     run: brpoplpush,
+    shortcut: engine.brpoplpush,
   },
 ]);

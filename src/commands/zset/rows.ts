@@ -450,6 +450,7 @@ export const blockingSortedSets = family("sorted-set", [
     summary:
       "Pops the highest-scoring member of the first non-empty sorted set, blocking while all are empty.",
     run: bzpopmax,
+    shortcut: engine.bzpopmax,
   },
   {
     name: "bzpopmin",
@@ -463,5 +464,6 @@ export const blockingSortedSets = family("sorted-set", [
     summary:
       "Pops the lowest-scoring member of the first non-empty sorted set, blocking while all are empty.",
     run: bzpopmin,
+    shortcut: engine.bzpopmin,
   },
 ]);

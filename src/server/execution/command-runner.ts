@@ -325,7 +325,10 @@ export class CommandRunner {
   /** The reply is already written, so the row decides whether notifications go before or after it. */
   #handleEvents(id: number): void {
     const { table, changes, notifications } = this.parts;
-    notifications.position = table.rows[id]!.command.repliesFirst === true ? "after" : "before";
+    const { repliesFirst, shortcut } = table.rows[id]!.command;
+    // The shortcut of a blocking pop keeps the order of its handler, which notifies after the reply.
+    const isBlockingPop = shortcut !== undefined && (table.flags[id]! & flagBit.blocking) !== 0;
+    notifications.position = repliesFirst === true || isBlockingPop ? "after" : "before";
     changes.handleEvents();
     notifications.position = "here";
   }

@@ -214,6 +214,38 @@ test("keys are evicted between the writes of a pipeline, and the log has the sam
   expect(copy.chunk(survivors)).toBe(peer.chunk(survivors));
 });
 
+test("blocking pops that need not wait take the fast path, also in a transaction", () => {
+  const setUp = [
+    ["RPUSH", "list", 1, 2, 3, 4, 5],
+    ["ZADD", "zset", 1, "a"],
+  ];
+  const pops = [
+    ["BRPOP", "list", 1],
+    ["BRPOP", "list", "denied", 1],
+    ["BLMOVE", "list", "other", "LEFT", "LEFT", 0],
+  ];
+  const transaction = [
+    ["MULTI"],
+    ["BZPOPMIN", "zset", 0],
+    ["BZPOPMIN", "zset", 0],
+    ["BRPOPLPUSH", "none", "list", 0],
+    ["EXEC"],
+  ];
+  expect(compare([...pops, ...transaction], setUp)).toBe(2);
+  const restricted = [...setUp, ["ACL", "SETUSER", "default", "resetkeys", "~list", "~other"]];
+  expect(compare(pops, restricted)).toBeGreaterThan(0);
+});
+
+test("a move that need not wait serves the client that is blocked on its destination first", () => {
+  const node = bareNode(scope);
+  const [waiter, peer] = [new Peer(node), new Peer(node)];
+  peer.must("RPUSH", "source", "a", "b");
+  waiter.submit("BLPOP", "target", 0);
+  const move = ["BLMOVE", "source", "target", "LEFT", "LEFT", 0];
+  expect(peer.chunk(encodeAll([move, move, ["LLEN", "target"]]))).toBe("$1\r\na\r\n$1\r\nb\r\n:1\r\n");
+  expect(waiter.takeOutput()).toEndWith("$1\r\na\r\n");
+});
+
 test("the requests after a blocking command wait for it", () => {
   const node = bareNode(scope);
   const [peer, other] = [new Peer(node), new Peer(node)];

@@ -1,4 +1,4 @@
-// Tests the engine's shortcuts for string and expiry commands against the handlers that they bypass.
+// Tests the engine's shortcuts for string commands, expiry commands and blocking pops against the handlers that they bypass.
 import { afterEach, expect, mock, setSystemTime, spyOn, test } from "bun:test";
 import { commandTable } from "../../../../src/commands/families.ts";
 import { CommandRunner } from "../../../../src/server/execution/command-runner.ts";
@@ -52,20 +52,63 @@ function randomRequest(random: Random): Argument[] {
   ]);
 }
 
-function transcriptOf(seed: number, setUp: string): unknown[] {
+function randomPop(random: Random): Argument[] {
+  const key = (): string => random.pick(["a", "a", "b", "k".repeat(5000)]);
+  const timeout = random.pick([
+    0,
+    1,
+    5,
+    "0.25",
+    "1.",
+    "007",
+    ".5",
+    "1.2.3",
+    -1,
+    "",
+    "x",
+    "999999999",
+    "9".repeat(20),
+  ]);
+  const end = (): string => random.pick(["LEFT", "right", "Left", "RIGHT", "up"]);
+  return random.pick([
+    ["RPUSH", key(), 1, "v".repeat(random.pick([1, 10_000])), "x"],
+    ["ZADD", key(), 1.5, "m", random.below(9), random.below(9)],
+    [random.pick(["BLPOP", "BRPOP", "BZPOPMIN", "BZPOPMAX"]), key(), timeout],
+    [random.pick(["BLPOP", "BRPOP", "BZPOPMIN", "BZPOPMAX"]), key(), key(), timeout],
+    ["BLMOVE", key(), key(), end(), end(), timeout],
+    ["BRPOPLPUSH", key(), key(), timeout],
+    random.pick([
+      ["PEXPIRE", key(), 600],
+      ["DEL", key()],
+      ["TYPE", key()],
+      ["OBJECT", "ENCODING", key()],
+    ]),
+  ]);
+}
+
+function transcriptOf(seed: number, setUp: string, requestOf: (random: Random) => Argument[]): unknown[] {
   const random = new Random(seed);
   setSystemTime(START_MS);
   const node = bareNode(scope);
   const peer = new Peer(node);
   const logged = logOf(node);
   peer.mustChunk(setUp);
+  const admin = new Peer(node);
+  const [client] = node.clients.all();
   const replies = Array.from({ length: 1500 }, (_, i) => {
     setSystemTime(START_MS + 500 * Math.floor(i / 4));
-    const request = randomRequest(random);
-    return [request.map((arg) => String(arg).slice(0, 20)).join(" "), peer.ask(...request)];
+    const request = requestOf(random);
+    const reply = peer.ask(...request);
+    const isBlocked = client!.isWaiting;
+    if (isBlocked) {
+      admin.must("CLIENT", "UNBLOCK", client!.id);
+      client!.resume();
+    }
+    return [request.map((arg) => String(arg).slice(0, 20)).join(" "), reply, isBlocked, peer.takeOutput()];
   });
   const counters = peer.ask("INFO").match(/^(keyspace_|expired_keys|rdb_changes).*/gm);
-  return [replies, logged(), counters];
+  const calls = peer.ask("INFO", "commandstats").match(/^cmdstat_\w+:calls=\d+|rejected_calls.*/gm);
+  return [replies, logged(), counters, calls];
 }
 
 const SET_UPS = {
@@ -77,11 +120,12 @@ const SET_UPS = {
 
 for (const [name, setUp] of Object.entries(SET_UPS)) {
   test.each(pickSeeds(1))(`replies, records and counters agree for ${name} (seed %d)`, (seed) => {
-    const withShortcuts = transcriptOf(seed, setUp);
+    const transcripts = () => [randomRequest, randomPop].map((each) => transcriptOf(seed, setUp, each));
+    const withShortcuts = transcripts();
     spyOn(CommandRunner.prototype, "isInEngine").mockImplementation(
       (id) => typeof commandTable.rows[id]!.command.run === "object",
     );
-    expect(withShortcuts).toEqual(transcriptOf(seed, setUp));
+    expect(withShortcuts).toEqual(transcripts());
   });
 }
 
@@ -102,4 +146,19 @@ test.each([
   expect(begin).toHaveBeenCalledTimes(1);
   peer.must(...request.split(" "));
   expect(begin).toHaveBeenCalledTimes(1);
+});
+
+test.each([
+  "BLPOP list other 0",
+  "BRPOP list 2",
+  "BLMOVE list other LEFT right 1",
+  "BRPOPLPUSH list list 5",
+  "BZPOPMIN zset 0.001",
+  "BZPOPMAX zset 4.998",
+])("%s needs no handler if it need not wait", (request) => {
+  const peer = new Peer(bareNode(scope));
+  peer.mustChunk("RPUSH list a\r\nZADD zset 1 a\r\n");
+  const begin = spyOn(RequestContext.prototype, "begin");
+  expect(peer.must(...request.split(" "))).toContain("$1\r\na\r\n");
+  expect(begin).not.toHaveBeenCalled();
 });
