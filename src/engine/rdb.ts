@@ -26,6 +26,8 @@ const SCRATCH = 8192;
 export const MODULE_VERSION_MASK = 1023n;
 
 export class Rdb {
+  /** By name. INFO counts the values of each module type. */
+  readonly #kindIndexes = new Map<string, number | undefined>();
   /**
    * Address of the buffer into which `crc64` copies its input. The buffer is allocated only once: an
    * allocation in `crc64` could grow linear memory, which would invalidate the caller's views of the data
@@ -83,7 +85,8 @@ export class Rdb {
    */
   kindCounts(name: string): { readonly existing: number; readonly created: number } {
     const { wasm } = this.memory;
-    const index = kindIndex(this.memory, name);
+    if (!this.#kindIndexes.has(name)) this.#kindIndexes.set(name, kindIndex(this.memory, name));
+    const index = this.#kindIndexes.get(name);
     if (index === undefined) return { existing: 0, created: 0 };
     return { existing: wasm.kindValueCount(index), created: wasm.kindCreatedCount(index) };
   }

@@ -28,6 +28,8 @@ import { encodeInlineRequest } from "./request-queue.ts";
 export interface ClientHost extends Accounts {
   readonly requests: RequestArena;
   readonly monitors: Set<ClientConnection>;
+  /** The ids of the blocked and postponed clients. */
+  readonly waitingIds: Set<number>;
   /** Runs the complete requests of a chunk. */
   readonly dispatcher: {
     receive(client: ClientConnection, chunk: Uint8Array): void;
@@ -60,7 +62,7 @@ const MAX_DEFERRED_BYTES = 65_536;
 const CRLF = Uint8Array.of(13, 10);
 
 export class ClientConnection extends ClientSession implements Client, ConnectionHandler {
-  /** Only this class assigns the state. */
+  /** Only `#setState` assigns the state. */
   state: ClientState = READY;
   /** True while a batch of requests runs. Their bytes stay in place, even if the connection closes. */
   isRunning = false;
@@ -159,7 +161,7 @@ export class ClientConnection extends ClientSession implements Client, Connectio
       return;
     }
     if (this.state === CLOSED) return;
-    this.state = CLOSED;
+    this.#setState(CLOSED);
     if (!this.isRunning) this.input.release();
     this.#bufferedInput.clear();
     this.host.remove(this);
@@ -188,7 +190,7 @@ export class ClientConnection extends ClientSession implements Client, Connectio
   /** Closes after the replies of the current batch are sent. No more input runs. */
   finish(): void {
     if (this.isFinishing) return;
-    this.state = CLOSING;
+    this.#setState(CLOSING);
     this.host.clientFinishing.emit(this);
   }
 
@@ -201,7 +203,13 @@ export class ClientConnection extends ClientSession implements Client, Connectio
   }
 
   #enter(state: ClientState): void {
-    if (!this.isFinishing) this.state = state;
+    if (!this.isFinishing) this.#setState(state);
+  }
+
+  #setState(state: ClientState): void {
+    if (this.isWaiting) this.host.waitingIds.delete(this.id);
+    this.state = state;
+    if (this.isWaiting) this.host.waitingIds.add(this.id);
   }
 
   get isFinishing(): boolean {
@@ -406,12 +414,12 @@ export class ClientConnection extends ClientSession implements Client, Connectio
   /** Records that the blocked request has its reply. The caller must call `resume` soon. */
   unblock(): void {
     const { state } = this;
-    if (state.kind === "blocked") this.state = { kind: "unblocked", argumentBytes: state.argumentBytes };
+    if (state.kind === "blocked") this.#setState({ kind: "unblocked", argumentBytes: state.argumentBytes });
   }
 
   resume(): void {
     if (!this.isSuspended) return;
-    this.state = READY;
+    this.#setState(READY);
     this.#runBufferedInput();
   }
 

@@ -14,8 +14,8 @@ import { TOO_MANY_CLIENTS } from "../../resp/errors.ts";
 import { Emitter } from "../base/emitter.ts";
 import { NEEDS_ACKS } from "../base/gates.ts";
 import type { Stats } from "../base/stats.ts";
+import { ClientChecks } from "./client-checks.ts";
 import { ClientEviction } from "./client-eviction.ts";
-import { ClientTotals } from "./client-totals.ts";
 import { ClientConnection, type ClientHost } from "./client.ts";
 import { OutputLimits } from "./output-limits.ts";
 import { ClientOutput, type ReplyBarrier, type ReplyCondition } from "./reply-barrier.ts";
@@ -59,11 +59,12 @@ export class Clients implements ClientHost {
   /** The proxies' connections to pinned databases. They stand for the proxies' clients, so `maxclients` omits them. */
   readonly bound = new Set<ClientConnection>();
   readonly monitors = new Set<ClientConnection>();
+  readonly waitingIds = new Set<number>();
   readonly requests: RequestArena;
   readonly users: Users;
   readonly outputLimits: OutputLimits;
   readonly eviction: ClientEviction;
-  readonly totals: ClientTotals = new ClientTotals(this);
+  readonly checks: ClientChecks;
   readonly #all = TransientMap.byNumber<ClientConnection>();
   readonly #warnings = new RareWarnings();
   #lastId = 0;
@@ -75,6 +76,7 @@ export class Clients implements ClientHost {
     this.users = parts.users;
     this.outputLimits = new OutputLimits(config, parts.stats);
     this.eviction = new ClientEviction(config, parts.stats);
+    this.checks = new ClientChecks(this, config);
     const applyLimits = (): void => {
       for (const client of this.#all.values()) if (!client.isMaster) this.#applyLimits(client);
     };
@@ -149,6 +151,7 @@ export class Clients implements ClientHost {
   /** Unregisters a client, without closing its connection. */
   remove(client: ClientConnection): void {
     this.#all.delete(client.id);
+    this.waitingIds.delete(client.id);
     this.detach(client);
     const { connection, output } = client;
     if (connection.isClosed) this.parts.replyBarrier.onClosed(output, connection.barrierBytes);

@@ -29,6 +29,8 @@ export type SavedWatch = readonly [key: string, existed: boolean];
 export class Watches implements KeyListener {
   /** The key filter enables the events, and the client that has caused a change does not matter. */
   readonly isActive = false;
+  /** The number of clients with a watched key. */
+  clientCount = 0;
   readonly #byKey: FilteredKeyMap<Watch[]>;
   readonly #byClient = new WeakMap<ClientConnection, Watch[]>();
 
@@ -79,12 +81,14 @@ export class Watches implements KeyListener {
     else keyWatches.push(watch);
     let clientWatches = this.#byClient.get(client);
     if (clientWatches === undefined) this.#byClient.set(client, (clientWatches = []));
+    if (client.watchedCount === 0) this.clientCount++;
     client.watchedCount = clientWatches.push(watch);
     client.entryNameBytes += bytes.length;
   }
 
   drop(client: ClientConnection): void {
     if (client.watchedCount === 0) return;
+    this.clientCount--;
     if (client.watchedCount > MAX_QUICK_WATCHES) this.memory.setU32(STATE_FOUND_LARGE, 1);
     const clientWatches = this.#byClient.get(client)!;
     for (; client.watchedCount > 0; client.watchedCount--) {

@@ -1,6 +1,7 @@
 // Builds the introspection layer: INFO, metrics, and the interface of the administrative commands.
 import type { Administration } from "../../commands/administration.ts";
 import type { BaseLayer } from "../base/layer.ts";
+import { connectionOf } from "../connections/client.ts";
 import type { ConnectionsLayer } from "../connections/layer.ts";
 import type { AccessLayer } from "../access/layer.ts";
 import type { WritesLayer } from "../writes/layer.ts";
@@ -16,6 +17,7 @@ import type { Sentinel } from "../sentinel/sentinel.ts";
 import { configAdmin } from "./configure.ts";
 import { controlAdmin, type ShutdownControl } from "./control.ts";
 import { NodeDebugging } from "./debugging.ts";
+import { InfoReplies } from "./info-replies.ts";
 import { Info } from "./info.ts";
 import { memoryAdmin } from "./memory.ts";
 import { collectSamples } from "./metrics/metric-samples.ts";
@@ -103,6 +105,7 @@ export function createIntrospection(lower: LowerLayers, shutdown: ShutdownContro
     snapshots,
     status,
   });
+  const infoReplies = new InfoReplies(info, clients.checks);
   const admin: IntrospectionLayer["admin"] = {
     ...memoryUsage,
     ...configAdmin({ blockedClients, config, log, metrics, ports, reply, tlsPorts, users }),
@@ -115,7 +118,7 @@ export function createIntrospection(lower: LowerLayers, shutdown: ShutdownContro
     get isReplica() {
       return role.isReplica;
     },
-    info: (names) => info.render(names),
+    info: (names, client) => infoReplies.get(names, connectionOf(client)),
     latencyOf: (id) => latencyOf(stats, id),
     resetStatistics: () =>
       resetStatistics({
@@ -182,6 +185,7 @@ function createInfo(
     commandLogs,
     config,
     persistence,
+    pubsub,
     replica,
     slotMigrations,
     stats,

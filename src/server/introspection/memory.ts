@@ -56,7 +56,7 @@ export function memoryAdmin(
 
 function measure(parts: MemoryParts, startupBytes: number, sample: ProcessSample): MemoryStats {
   const { aof, backlog, clients, cluster, config, defrag, functions, keys, memory, scripting, stats } = parts;
-  const totals = clients.totals.read();
+  const totals = clients.checks.totals();
   let replicaBuffers = parts.master.fullSyncBytes + totals.replicaBytes;
   const clientBuffers = totals.normalBytes;
   const jsHeapBytes = parts.master.fullSyncBytes + totals.jsHeapBytes;

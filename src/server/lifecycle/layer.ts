@@ -1,7 +1,6 @@
 // Builds the lifecycle layer: starting and stopping the node, and all work whose order spans several layers.
 import type { BaseLayer } from "../base/layer.ts";
 import { lockOpenedDirectory } from "../base/opened-directory.ts";
-import { checkClients } from "../connections/client-checks.ts";
 import type { ConnectionsLayer } from "../connections/layer.ts";
 import { lazyFree } from "../writes/idle-memory.ts";
 import type { WritesLayer } from "../writes/layer.ts";
@@ -154,7 +153,7 @@ function registerNeededFiles({ base, cluster, persistence: layer, sentinel, sett
 
 /** Tasks run in the order of registration. */
 function scheduleTasks(lower: LowerLayers): void {
-  const { config, keys, memory } = lower.base;
+  const { keys, memory } = lower.base;
   const { clients, tls } = lower.connections;
   const { cron, defrag, eviction, expiry, idleMemory } = lower.writes;
   const { blocking, tracking } = lower.pubsub;
@@ -163,7 +162,7 @@ function scheduleTasks(lower: LowerLayers): void {
   const { disownedKeys, slotStats } = lower.cluster;
   const { clusterSearch, deletions, indexes, search } = lower.search;
 
-  cron.addPeriodic(eviction, { tick: () => checkClients(clients, config, memory.steadyMs) }, tracking);
+  cron.addPeriodic(eviction, { tick: () => clients.checks.run(memory.steadyMs) }, tracking);
   cron.addPeriodic(expiry, fileCheck, persistence, aof, idleMemory, defrag, tls, search, blocking);
   if (clusterSearch !== undefined) cron.addPeriodic(clusterSearch);
   if (lower.settings !== undefined) cron.addPeriodic(lower.settings.hold);

@@ -90,6 +90,8 @@ function isLost(before: SlotOwnership, now: SlotOwnership): boolean {
 export class NodePubSub implements PubSub {
   /** If set, the position of every message that a client's own request causes it to receive. */
   ownMessagePosition: PushPosition | undefined;
+  /** The number of clients with a subscription. */
+  clientCount = 0;
   /** Upward links. */
   cluster: PubSubCluster | undefined;
   slotStats!: { published(slot: number, bytes: number): void };
@@ -140,6 +142,7 @@ export class NodePubSub implements PubSub {
 
   subscribe(client: Client, kind: SubscriptionKind, name: string): void {
     const connection = connectionOf(client);
+    if (connection.subscriptions === undefined) this.clientCount++;
     const all = (connection.subscriptions ??= this.#spare ?? {
       channel: new Set(),
       pattern: new Set(),
@@ -294,6 +297,7 @@ export class NodePubSub implements PubSub {
     client.entryNameBytes -= name.length;
     if (all.channel.size + all.pattern.size + all.shard.size === 0) {
       client.subscriptions = undefined;
+      this.clientCount--;
       this.#spare = all;
     }
     const subscribers = this.subscribersOf(kind, name);

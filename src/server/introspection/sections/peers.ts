@@ -32,7 +32,7 @@ export function peerSections(parts: PeerParts): Sections<"Clients" | "Replicatio
 
 function clientFields(parts: PeerParts): readonly Field[] {
   const { blockedClients, clients, cluster, config, replication, tracking } = parts;
-  const { blocked, largestInputBytes, largestOutputBytes } = clients.totals.read();
+  const { largestInputBytes, largestOutputBytes } = clients.checks.totals();
   return [
     ["connected_clients", clients.count - replication.master.replicas.length],
     ["cluster_connections", cluster?.bus.connectionCount ?? 0],
@@ -40,7 +40,7 @@ function clientFields(parts: PeerParts): readonly Field[] {
     ["maxclients", config.number("maxclients")],
     ["client_recent_max_input_buffer", largestInputBytes],
     ["client_recent_max_output_buffer", largestOutputBytes],
-    ["blocked_clients", blocked],
+    ["blocked_clients", clients.waitingIds.size],
     ["tracking_clients", tracking.clientCount],
     ["clients_in_timeout_table", blockedClients.withTimeoutCount],
   ];

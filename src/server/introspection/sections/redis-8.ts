@@ -18,9 +18,12 @@ const ABSENT_MEMORY = [
 ];
 
 interface Redis8Parts extends Parts<
-  "acl" | "blocking" | "clients" | "commandLogs" | "config" | "persistence" | "replica" | "stats"
+  "acl" | "blocking" | "clients" | "commandLogs" | "config" | "persistence" | "pubsub" | "replica" | "stats"
 > {
-  readonly transactions: { readonly watchedKeyCount: number };
+  readonly transactions: {
+    readonly watchedKeyCount: number;
+    readonly watches: { readonly clientCount: number };
+  };
   readonly slotMigrations: Pick<SlotMigrations, "jobs">;
 }
 
@@ -52,13 +55,12 @@ function listenerFields({ config }: Redis8Parts): readonly Field[] {
   ].flatMap((text, i): Field[] => (text === "" ? [] : [[`listener${i}`, fromUnicode(text)]]));
 }
 
-function clientFields({ blocking, clients, transactions }: Redis8Parts): readonly Field[] {
-  const { active, subscribers, watching } = clients.totals.read();
+function clientFields({ blocking, clients, pubsub, transactions }: Redis8Parts): readonly Field[] {
   const { all, onDeletion } = blocking.keyCounts();
   return [
-    ["pubsub_clients", subscribers],
-    ["watching_clients", watching],
-    ["active_clients", active],
+    ["pubsub_clients", pubsub.clientCount],
+    ["watching_clients", transactions.watches.clientCount],
+    ["active_clients", clients.checks.totals().active],
     ["total_watched_keys", transactions.watchedKeyCount],
     ["total_blocking_keys", all],
     ["total_blocking_keys_on_nokey", onDeletion],

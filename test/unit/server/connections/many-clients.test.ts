@@ -1,0 +1,109 @@
+// Tests that the cron and INFO do a limited amount of work, however many clients are connected.
+import { afterEach, expect, mock, spyOn, test } from "bun:test";
+import { untilSoon } from "../../../../src/io/clock.ts";
+import { fileScope } from "../../../support/cleanup.ts";
+import { bareNode, Peer } from "../../../support/node.ts";
+
+const scope = fileScope();
+afterEach(() => void mock.restore());
+
+function setUp(count: number, directives: Readonly<Record<string, string>> = {}) {
+  const node = bareNode(scope, { "compat-version": "8", ...directives });
+  const peers = Array.from({ length: count }, () => new Peer(node));
+  const field = (name: string): number => fieldOf(peers[0]!.ask("INFO", "clients", "memory"), name);
+  return { node, peers, field, tick: () => node.layers.writes.cron.run() };
+}
+
+const fieldOf = (info: string, name: string): number =>
+  Number(new RegExp(`^${name}:(\\d+)`, "m").exec(info)![1]);
+
+test.each([
+  [256, 1],
+  [257, 2],
+  [5000, 10],
+])("the cron closes %d idle clients in %d ticks", (count, ticks) => {
+  const { node, tick } = setUp(count, { timeout: "10" });
+  for (const client of node.clients.all()) client.lastActiveAtMs -= 60_000;
+  for (let i = 1; i < ticks; i++) tick();
+  expect(node.clients.count).toBeGreaterThan(0);
+  tick();
+  expect(node.clients.count).toBe(0);
+});
+
+test("a sweep ends although new clients keep arriving", () => {
+  const { node, peers, tick } = setUp(300, { timeout: "10" });
+  tick();
+  node.clients.get(1)!.lastActiveAtMs -= 60_000;
+  for (let i = 0; i < 2; i++) {
+    for (let n = 0; n < 300; n++) peers.push(new Peer(node));
+    tick();
+  }
+  expect(peers[0]!.isClosed).toBe(true);
+});
+
+test.each([
+  [256, true],
+  [257, false],
+])("with %d clients, the memory of clients is current: %p", (count, isCurrent) => {
+  const { peers, field, tick } = setUp(count);
+  const sweep = (): void => [1, 2].forEach(tick);
+  sweep();
+  const before = field("mem_clients_normal");
+  expect(before).toBeGreaterThan(count * 1000);
+  peers.at(-1)!.must("CLIENT", "SETNAME", "n".repeat(100));
+  expect(field("mem_clients_normal")).toBe(isCurrent ? before + 100 : before);
+  sweep();
+  expect(field("mem_clients_normal")).toBe(before + 100);
+});
+
+test("INFO counts blocked, subscribed and watching clients without a scan", () => {
+  const { node, peers, field } = setUp(300);
+  const all = spyOn(node.clients, "all");
+  const counts = (): number[] => ["blocked_clients", "pubsub_clients", "watching_clients"].map(field);
+  const requests = ["BLPOP a b 0", "SUBSCRIBE a b", "WATCH a b"];
+  for (let i = 0; i < 6; i++) peers[1 + i]!.mustChunk(`${requests[i % 3]}\r\n`);
+  expect(counts()).toEqual([2, 2, 2]);
+  for (const peer of peers.slice(1, 4)) peer.close();
+  expect(counts()).toEqual([1, 1, 1]);
+  peers[5]!.must("UNSUBSCRIBE", "a");
+  expect(counts()).toEqual([1, 1, 1]);
+  peers[5]!.must("UNSUBSCRIBE");
+  peers[0]!.must("RPUSH", "a", "element");
+  expect(counts()).toEqual([0, 0, 0]);
+  expect(all).not.toHaveBeenCalled();
+});
+
+test("a postponed client counts as blocked", () => {
+  const { peers, field } = setUp(2);
+  peers[0]!.must("CLIENT", "PAUSE", 100_000, "WRITE");
+  peers[1]!.submit("SET", "k", "v");
+  expect(field("blocked_clients")).toBe(1);
+  peers[1]!.close();
+  expect(field("blocked_clients")).toBe(0);
+});
+
+test.each([
+  [256, false],
+  [257, true],
+])(
+  "with %d clients, new clients share the reply to INFO within an iteration: %p",
+  async (count, isShared) => {
+    const { peers } = setUp(count);
+    const first = peers[0]!.ask("INFO");
+    expect(peers[1]!.ask("INFO") === first).toBe(isShared);
+    await untilSoon();
+    expect(peers[2]!.ask("INFO")).not.toBe(first);
+  },
+);
+
+test("INFO is current for a section, in a pipeline, in a transaction and after a handshake", () => {
+  const { peers } = setUp(300);
+  const changesIn = (info: string): number => fieldOf(info, "rdb_changes_since_last_save");
+  peers[0]!.ask("INFO");
+  expect(changesIn(peers[1]!.chunk("INCR k\r\nINFO\r\n"))).toBe(1);
+  expect(changesIn(peers[2]!.ask("INFO", "persistence"))).toBe(1);
+  peers[3]!.mustChunk("MULTI\r\nINFO\r\n");
+  expect(changesIn(peers[3]!.ask("EXEC"))).toBe(1);
+  peers[4]!.mustChunk("PING\r\n".repeat(8));
+  expect([1, 2].map(() => changesIn(peers[4]!.ask("INFO")))).toEqual([0, 1]);
+});
