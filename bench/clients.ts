@@ -97,7 +97,7 @@ function present(rounds: ReadonlyMap<string, readonly Round[]>, count: number): 
       );
       const ratio = compareWithBest(series, "lower")?.ratio;
       if (ratio !== undefined) figures[`${load}: ratio, ${label}`] = ratio;
-      return [load, ...cells, ratio === undefined ? "" : times(ratio)];
+      return [load, cells, ratio === undefined ? "" : times(ratio)].flat();
     }),
   }));
   return { tables, figures };
