@@ -20,7 +20,6 @@ const CLIENTS = { full: 10_000, quick: 100 };
 const OTHER_FILES = 128;
 /** The pause before the first burst, in which a server finishes the work for the new connections. */
 const IDLE_MS = { full: 1500, quick: 0 };
-/** Enough bursts for slotmesh's poller to adopt the sockets, so that the mean includes that work. */
 const REPEATED_BURSTS = 10;
 
 const GET = encodeRequest(["GET", "key"]);

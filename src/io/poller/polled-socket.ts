@@ -3,8 +3,6 @@ import type { RawSocket, SocketSource } from "../transport/transport.ts";
 import type { SocketSet } from "./epoll.ts";
 
 export interface SocketReader {
-  /** The poller's count of the runtime's reads under load, since it last adopted the socket. */
-  busyReads: number;
   onReadable(source: SocketSource): void;
   /** Receives input that was read ahead and that `onReadable` has not taken. Also called after a release. */
   onUnreadInput(chunk: Uint8Array): void;

@@ -37,8 +37,6 @@ export interface PollerParts {
   readonly drainMicrotasks: () => void;
   /** Polling starts at this rate, and stops below half of it. */
   readonly readsPerSecond: number;
-  /** A socket is adopted at this read under load. */
-  readonly readsToAdopt: number;
 }
 
 export class Poller {
@@ -70,17 +68,15 @@ export class Poller {
   }
 
   /**
-   * Called when the runtime has read from a socket that is not paused. Adopts a busy socket under load. Returns
+   * Called when the runtime has read from a socket that is not paused. Adopts the socket under load. Returns
    * undefined if the socket stays with the runtime.
    */
   offer(reader: SocketReader, socket: PausableSocket, chunkBytes = 0): PolledSocket | undefined {
     const adopted = this.#adopted.get(reader);
     if (adopted !== undefined) return adopted;
-    const reads = 1 + Math.floor(chunkBytes / BYTES_PER_READ);
-    this.#windowReads += reads;
+    this.#windowReads += 1 + Math.floor(chunkBytes / BYTES_PER_READ);
     if (this.#windowReads >= START_READS && !this.#isBusy) this.#measureLoad();
-    if (!this.#isBusy || (reader.busyReads += reads) < this.parts.readsToAdopt) return undefined;
-    reader.busyReads = 0;
+    if (!this.#isBusy) return undefined;
     const { sockets } = this.parts;
     const { fd = -1 } = socket;
     if (!sockets.add(fd)) return undefined;

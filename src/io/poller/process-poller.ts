@@ -12,11 +12,6 @@ import type { GroupListener } from "./socket-group.ts";
 
 /** Below this rate, the poller saves too little to pay for its own wakeups. */
 const BUSY_READS_PER_SECOND = 1000;
-/**
- * Adopting and releasing a socket costs about as much as the poller saves in this many reads. A connection that
- * sends only its handshake, or an occasional request, therefore stays with the runtime.
- */
-const READS_TO_ADOPT = 8;
 
 export let poller: Poller | undefined;
 
@@ -29,12 +24,9 @@ export function enablePoller(): void {
   const sockets = mode === "always" || (mode === "auto" && canUseTrick("poller")) ? openEpoll() : undefined;
   if (sockets === undefined) return;
   const { drainMicrotasks } = builtin("bun:jsc");
-  const thresholds =
-    mode === "always"
-      ? { readsPerSecond: 0, readsToAdopt: 1 }
-      : { readsPerSecond: BUSY_READS_PER_SECOND, readsToAdopt: READS_TO_ADOPT };
+  const readsPerSecond = mode === "always" ? 0 : BUSY_READS_PER_SECOND;
   const timeouts = new PendingTimeouts({ elapsedMs, startTimeout });
-  poller = new Poller({ sockets, timeouts, elapsedMs, setImmediate, drainMicrotasks, ...thresholds });
+  poller = new Poller({ sockets, timeouts, elapsedMs, setImmediate, drainMicrotasks, readsPerSecond });
   replaceTime({ setImmediate: poller.setImmediate, startTimeout: timeouts.startTimeout });
 }
 

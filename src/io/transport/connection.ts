@@ -151,7 +151,6 @@ export class Connection implements Outlet, Resource, SocketReader, SocketReceive
   hasPriority = false;
   firstRun = NO_RUN;
   barrierBytes = 0;
-  busyReads = 0;
 
   #handler: ConnectionHandler | undefined;
   #polled: PolledSocket | undefined;

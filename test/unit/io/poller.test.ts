@@ -7,7 +7,7 @@ import { Poller } from "../../../src/io/poller/poller.ts";
 
 const RUNTIME_FD = 3;
 
-function setUp(readsPerSecond = 0, readsToAdopt = 1) {
+function setUp(readsPerSecond = 0) {
   const log: string[] = [];
   const scheduled: (() => void)[] = [];
   const watched = new Set<number>();
@@ -26,7 +26,6 @@ function setUp(readsPerSecond = 0, readsToAdopt = 1) {
   const poller = new Poller({
     timeouts,
     readsPerSecond,
-    readsToAdopt,
     elapsedMs: () => system.nowMs,
     setImmediate: (run) => void scheduled.push(run),
     drainMicrotasks() {},
@@ -51,7 +50,6 @@ function setUp(readsPerSecond = 0, readsToAdopt = 1) {
     const socket = {
       fd,
       isPaused: false,
-      busyReads: 0,
       pause: (): void => void (socket.isPaused = true),
       resume: (): void => void (socket.isPaused = false),
       onReadable(source: SocketSource) {
@@ -79,15 +77,6 @@ test.each([
     poller.offer(socket, socket);
   }
   expect(socket.isPaused).toBe(isPolled);
-});
-
-test("a socket is adopted after several reads under load, also after a release, and a long chunk counts as several", () => {
-  const { poller, open } = setUp(0, 3);
-  const socket = open(10);
-  const isAdopted = (chunkBytes = 0): boolean => poller.offer(socket, socket, chunkBytes) !== undefined;
-  expect([isAdopted(), isAdopted()]).toEqual([false, true]);
-  poller.release(socket);
-  expect([isAdopted(), isAdopted(16_384)]).toEqual([false, true]);
 });
 
 test("an idle poller releases its sockets over several slices, and then stops", () => {
