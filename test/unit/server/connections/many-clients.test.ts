@@ -99,7 +99,7 @@ test.each([
 test("INFO is current for a section, in a pipeline, in a transaction and after a handshake", () => {
   const { peers } = setUp(300);
   const changesIn = (info: string): number => fieldOf(info, "rdb_changes_since_last_save");
-  peers[0]!.ask("INFO");
+  peers[0]!.must("INFO");
   expect(changesIn(peers[1]!.chunk("INCR k\r\nINFO\r\n"))).toBe(1);
   expect(changesIn(peers[2]!.ask("INFO", "persistence"))).toBe(1);
   peers[3]!.mustChunk("MULTI\r\nINFO\r\n");
