@@ -1,7 +1,8 @@
 // Shares one reply to INFO among the new clients of an event-loop iteration. ioredis sends INFO on every new connection,
-// so thousands of these requests wait together after a restart or a failover. None of their senders can have seen
-// the effect of a request that runs between them.
+// so thousands of these requests wait together after a restart or a failover. The reply expires when the process writes
+// any output, so no client can have seen a newer state.
 import { soon } from "../../io/clock.ts";
+import { writeBatch } from "../../io/output/write-batch.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import type { ClientConnection } from "../connections/client.ts";
 import type { Info } from "./info.ts";
@@ -21,8 +22,17 @@ export class InfoReplies {
   get(requested: ReadonlySet<string>, client: ClientConnection): Uint8Array {
     if (requested.size > 0 || !this.load.hasManyClients || !isInHandshake(client))
       return bytesOf(this.info.render(requested));
-    if (this.#shared === undefined) soon(() => (this.#shared = undefined));
-    return (this.#shared ??= bytesOf(this.info.render(requested)));
+    return this.#shared ?? this.#share(bytesOf(this.info.render(requested)));
+  }
+
+  #share(reply: Uint8Array): Uint8Array {
+    const expire = (): void => {
+      this.#shared = undefined;
+      removeHook();
+    };
+    const removeHook = writeBatch.beforeWrite(expire);
+    soon(expire);
+    return (this.#shared = reply);
   }
 }
 

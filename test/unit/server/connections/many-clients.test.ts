@@ -1,6 +1,7 @@
 // Tests that the cron and INFO do a limited amount of work, however many clients are connected.
 import { afterEach, expect, mock, spyOn, test } from "bun:test";
 import { untilSoon } from "../../../../src/io/clock.ts";
+import { writeBatch } from "../../../../src/io/output/write-batch.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { bareNode, Peer } from "../../../support/node.ts";
 
@@ -95,6 +96,14 @@ test.each([
     expect(peers[2]!.ask("INFO")).not.toBe(first);
   },
 );
+
+test("INFO is current once a client may have received the reply to a write", () => {
+  const { peers } = setUp(300);
+  peers[0]!.must("INFO");
+  peers[1]!.must("INCR", "k");
+  writeBatch.flush();
+  expect(fieldOf(peers[2]!.ask("INFO"), "rdb_changes_since_last_save")).toBe(1);
+});
 
 test("INFO is current for a section, in a pipeline, in a transaction and after a handshake", () => {
   const { peers } = setUp(300);
