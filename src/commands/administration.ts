@@ -242,7 +242,7 @@ export interface Administration {
   /**
    * Returns the INFO text for the given lower-case section names. An empty set selects the default sections.
    */
-  info(sections: ReadonlySet<string>, client: Client): Uint8Array;
+  info(sections: ReadonlySet<string>): string;
   memoryStats(): MemoryStats;
   /** Returns the engine's heap statistics by size class. */
   heapShape(): HeapShape;

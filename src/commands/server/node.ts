@@ -1,5 +1,6 @@
 // Handlers for server-wide commands: FLUSHALL, FLUSHDB, TIME, INFO, SHUTDOWN and LOLWUT.
 import type { Args } from "../../engine/args.ts";
+import { bytesOf } from "../../resp/byte-text.ts";
 import { NO_SHUTDOWN, ReplyError, SYNTAX } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import { integerAt } from "../arguments.ts";
@@ -39,7 +40,7 @@ export function time({ client, server }: Context, _args: Args, reply: Reply): vo
 export function info(ctx: Context, args: Args, reply: Reply): void {
   const sections = new Set<string>();
   for (let i = 1; i < args.count; i++) sections.add(lowerAscii(args.latin1(i)));
-  reply.verbatim("txt", ctx.server.admin.info(sections, ctx.client));
+  reply.verbatim("txt", bytesOf(ctx.server.admin.info(sections)));
 }
 
 export function shutdown(ctx: Context, args: Args, reply: Reply): void {

@@ -26,13 +26,9 @@ export class ClientChecks {
     private readonly config: Config,
   ) {}
 
-  get hasManyClients(): boolean {
-    return this.clients.count > FEW_CLIENTS;
-  }
-
   /** With many clients, returns the totals of the last sweep: a scan for each new client's INFO would be quadratic. */
   totals(): Readonly<ClientTotals> {
-    if (this.hasManyClients) return this.#sweptTotals;
+    if (this.clients.count > FEW_CLIENTS) return this.#sweptTotals;
     const totals = new ClientTotals();
     const nowMs = steadyMs();
     for (const client of this.clients.all()) totals.add(client, nowMs);

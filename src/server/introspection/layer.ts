@@ -1,7 +1,6 @@
 // Builds the introspection layer: INFO, metrics, and the interface of the administrative commands.
 import type { Administration } from "../../commands/administration.ts";
 import type { BaseLayer } from "../base/layer.ts";
-import { connectionOf } from "../connections/client.ts";
 import type { ConnectionsLayer } from "../connections/layer.ts";
 import type { AccessLayer } from "../access/layer.ts";
 import type { WritesLayer } from "../writes/layer.ts";
@@ -17,7 +16,6 @@ import type { Sentinel } from "../sentinel/sentinel.ts";
 import { configAdmin } from "./configure.ts";
 import { controlAdmin, type ShutdownControl } from "./control.ts";
 import { NodeDebugging } from "./debugging.ts";
-import { InfoReplies } from "./info-replies.ts";
 import { Info } from "./info.ts";
 import { memoryAdmin } from "./memory.ts";
 import { collectSamples } from "./metrics/metric-samples.ts";
@@ -105,7 +103,6 @@ export function createIntrospection(lower: LowerLayers, shutdown: ShutdownContro
     snapshots,
     status,
   });
-  const infoReplies = new InfoReplies(info, clients.checks);
   const admin: IntrospectionLayer["admin"] = {
     ...memoryUsage,
     ...configAdmin({ blockedClients, config, log, metrics, ports, reply, tlsPorts, users }),
@@ -118,7 +115,7 @@ export function createIntrospection(lower: LowerLayers, shutdown: ShutdownContro
     get isReplica() {
       return role.isReplica;
     },
-    info: (names, client) => infoReplies.get(names, connectionOf(client)),
+    info: (names) => info.render(names),
     latencyOf: (id) => latencyOf(stats, id),
     resetStatistics: () =>
       resetStatistics({

@@ -1,7 +1,5 @@
 // Tests that the cron and INFO do a limited amount of work, however many clients are connected.
 import { afterEach, expect, mock, spyOn, test } from "bun:test";
-import { untilSoon } from "../../../../src/io/clock.ts";
-import { writeBatch } from "../../../../src/io/output/write-batch.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { bareNode, Peer } from "../../../support/node.ts";
 
@@ -81,38 +79,4 @@ test("a postponed client counts as blocked", () => {
   expect(field("blocked_clients")).toBe(1);
   peers[1]!.close();
   expect(field("blocked_clients")).toBe(0);
-});
-
-test.each([
-  [256, false],
-  [257, true],
-])(
-  "with %d clients, new clients share the reply to INFO within an iteration: %p",
-  async (count, isShared) => {
-    const { peers } = setUp(count);
-    const first = peers[0]!.ask("INFO");
-    expect(peers[1]!.ask("INFO") === first).toBe(isShared);
-    await untilSoon();
-    expect(peers[2]!.ask("INFO")).not.toBe(first);
-  },
-);
-
-test("INFO is current once a client may have received the reply to a write", () => {
-  const { peers } = setUp(300);
-  peers[0]!.must("INFO");
-  peers[1]!.must("INCR", "k");
-  writeBatch.flush();
-  expect(fieldOf(peers[2]!.ask("INFO"), "rdb_changes_since_last_save")).toBe(1);
-});
-
-test("INFO is current for a section, in a pipeline, in a transaction and after a handshake", () => {
-  const { peers } = setUp(300);
-  const changesIn = (info: string): number => fieldOf(info, "rdb_changes_since_last_save");
-  peers[0]!.must("INFO");
-  expect(changesIn(peers[1]!.chunk("INCR k\r\nINFO\r\n"))).toBe(1);
-  expect(changesIn(peers[2]!.ask("INFO", "persistence"))).toBe(1);
-  peers[3]!.mustChunk("MULTI\r\nINFO\r\n");
-  expect(changesIn(peers[3]!.ask("EXEC"))).toBe(1);
-  peers[4]!.mustChunk("PING\r\n".repeat(8));
-  expect([1, 2].map(() => changesIn(peers[4]!.ask("INFO")))).toEqual([0, 1]);
 });
