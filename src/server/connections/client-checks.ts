@@ -8,6 +8,7 @@ import type { Clients } from "./clients.ts";
 
 /** Up to this many clients, each tick checks all of them, and INFO sums their current figures. */
 const FEW_CLIENTS = 256;
+const SWEEP_MS = 1000;
 
 interface Sweep {
   readonly clients: Iterator<ClientConnection>;
@@ -20,6 +21,7 @@ interface Sweep {
 export class ClientChecks {
   #sweep: Sweep | undefined;
   #sweptTotals = new ClientTotals();
+  #ranAtMs = -Infinity;
 
   constructor(
     private readonly clients: Clients,
@@ -38,6 +40,7 @@ export class ClientChecks {
   /** Called by the cron. */
   run(nowMs: number): void {
     this.#continueSweep(nowMs);
+    this.#ranAtMs = nowMs;
     this.clients.eviction.evictIfNeeded(this.clients.all());
     this.clients.resetReplyPeaksIfDue(nowMs);
   }
@@ -51,7 +54,9 @@ export class ClientChecks {
       checked: 0,
     });
     const timeoutMs = config.number("timeout") * 1000;
-    const end = Math.min(sweep.size, sweep.checked + Math.max(FEW_CLIENTS, sweep.size / config.number("hz")));
+    // The step depends on the time and not on `hz`, because the cron of an idle node runs less often.
+    const share = Math.min(1, (nowMs - this.#ranAtMs) / SWEEP_MS);
+    const end = Math.min(sweep.size, sweep.checked + Math.max(FEW_CLIENTS, sweep.size * share));
     for (; sweep.checked < end; sweep.checked++) {
       const { done, value: client } = sweep.clients.next();
       if (done === true) return this.#endSweep(sweep);

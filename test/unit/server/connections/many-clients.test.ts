@@ -10,22 +10,26 @@ function setUp(count: number, directives: Readonly<Record<string, string>> = {})
   const node = bareNode(scope, { "compat-version": "8", ...directives });
   const peers = Array.from({ length: count }, () => new Peer(node));
   const field = (name: string): number => fieldOf(peers[0]!.ask("INFO", "clients", "memory"), name);
-  return { node, peers, field, tick: () => node.layers.writes.cron.run() };
+  let nowMs = node.memory.steadyMs;
+  const tick = (elapsedMs = 100): void => node.clients.checks.run((nowMs += elapsedMs));
+  tick(1000);
+  return { node, peers, field, tick };
 }
 
 const fieldOf = (info: string, name: string): number =>
   Number(new RegExp(`^${name}:(\\d+)`, "m").exec(info)![1]);
 
 test.each([
-  [256, 1],
-  [257, 2],
-  [5000, 10],
-])("the cron closes %d idle clients in %d ticks", (count, ticks) => {
+  [256, 1, 100],
+  [257, 2, 100],
+  [4000, 8, 125],
+  [4000, 1, 1000],
+])("the cron closes %d idle clients in %d ticks of %d ms", (count, ticks, tickMs) => {
   const { node, tick } = setUp(count, { timeout: "10" });
   for (const client of node.clients.all()) client.lastActiveAtMs -= 60_000;
-  for (let i = 1; i < ticks; i++) tick();
+  for (let i = 1; i < ticks; i++) tick(tickMs);
   expect(node.clients.count).toBeGreaterThan(0);
-  tick();
+  tick(tickMs);
   expect(node.clients.count).toBe(0);
 });
 
@@ -45,7 +49,7 @@ test.each([
   [257, false],
 ])("with %d clients, the memory of clients is current: %p", (count, isCurrent) => {
   const { peers, field, tick } = setUp(count);
-  const sweep = (): void => [1, 2].forEach(tick);
+  const sweep = (): void => [100, 100].forEach((ms) => tick(ms));
   sweep();
   const before = field("mem_clients_normal");
   expect(before).toBeGreaterThan(count * 1000);
