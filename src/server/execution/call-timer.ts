@@ -29,6 +29,8 @@ export class CallTimer {
   #calls = 0;
   #id = UNKNOWN;
   #isLastLarge = false;
+  /** True if a call before the last one may have been slow, and had another command. */
+  #isMixed = false;
   /** The distinct commands of those calls, and by command id, the number of calls. */
   readonly #ids: Int16Array;
   #idCount = 0;
@@ -110,13 +112,14 @@ export class CallTimer {
 
   /** Adds a call that has run since the start of the current measurement, whatever its command. */
   addUntimed(id: number): void {
+    this.#isMixed = !this.areQuick && (this.#idCount > 1 || id !== this.#id);
     this.areQuick &&= this.#isQuick[id] === 1;
     this.add(id);
   }
 
-  /** Like `stop`, after a call that has handled a large value. That call gets nearly all of the time. */
+  /** Like `stop`, after a call that has handled a large value. That call gets nearly all of the time, unless another may be slow. */
   stopAfterLargeValue(client: ClientConnection): void {
-    this.#isLastLarge = true;
+    this.#isLastLarge = !this.#isMixed;
     this.stop(client);
   }
 
@@ -127,7 +130,7 @@ export class CallTimer {
     if (this.#calls > 0) this.#record(now - this.sinceUs, client);
     this.#calls = this.#idCount = 0;
     this.areQuick = true;
-    this.#isLastLarge = false;
+    this.#isLastLarge = this.#isMixed = false;
     this.sinceUs = now;
   }
 

@@ -1,7 +1,7 @@
 // Lets a script call engine commands directly (assembly/calls), where `ScriptCalls` would find nothing to do but count and
 // log them. This class states the conditions for the engine, and afterwards counts and logs the calls in its journal.
 //
-// Direct calls are closed whenever the host runs, because the host may change the conditions or need the log.
+// The host must close direct calls before it changes any of their conditions, runs a command or uses the log.
 import {
   CALL_CHANGES,
   CALL_ENTRY_BYTES,

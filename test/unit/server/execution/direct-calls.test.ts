@@ -243,3 +243,21 @@ test("a failure of the engine in a direct call is not taken for a failure of the
   node.memory.wasm.table.set(indexOf.mock.results[0]!.value as number, null);
   expect(() => peer.ask(...repeated("'INCR', KEYS[1]"))).toThrow();
 });
+
+test.each([
+  ["a quick command", "'STRLEN', 'short'", true],
+  ["a command that may be slow", "'LPOS', 'list', 'e'", false],
+])("the slow log names a call on a large value only if no other can be slow: %s", (_, earlier, isBlamed) => {
+  const peer = new Peer(bareNode(scope));
+  const script = ["EVAL", `redis.call(${earlier}) redis.call('GETRANGE', KEYS[1], 0, 0)`, 1, "large"];
+  peer.must("SETRANGE", "large", 100_000, "x");
+  peer.must(...script);
+  let nowMs = 1000;
+  const frozenTime = replaceTime({ elapsedMs: () => (nowMs += 30) });
+  try {
+    peer.must(...script);
+  } finally {
+    replaceTime(frozenTime);
+  }
+  expect(peer.must("SLOWLOG", "GET").includes("\r\nGETRANGE\r\n")).toBe(isBlamed);
+});
