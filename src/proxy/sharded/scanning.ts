@@ -205,8 +205,12 @@ async function movedKeys(
   const isLost = (_: unknown, slot: number): boolean =>
     slot >= stop.slot && owners[slot] === undefined && slots.masterOf(slot) !== undefined;
   // An unclaimed slot may have moved to a master that is still unknown. The next SCAN call will know it.
-  if (owners.some(isLost) && (set.revision !== revision || (await waitForTopologyChange(set))))
-    return { keys: [], next: cursorOf(stop) };
+  const lostSlot = owners.findIndex(isLost);
+  if (lostSlot !== -1) {
+    if (set.revision !== revision || (await waitForTopologyChange(set)))
+      return { keys: [], next: cursorOf(stop) };
+    throw new ReplyError(`CLUSTERDOWN No master serves hash slot ${lostSlot}, so SCAN would skip its keys`);
+  }
   const keys: string[] = [];
   const listed = new Map<number, MasterSlots>();
   let slot = stop.slot;
@@ -240,8 +244,8 @@ async function firstDepartedSlot(
   return [...listed].find(([slot, { shard, local }]) => !hasKeptSlot(local, current.get(shard)!, slot))?.[0];
 }
 
-/** Returns true if the slot map changes in time. It may never change, because a slot can be unassigned. */
-export async function waitForTopologyChange(set: ShardSet): Promise<boolean> {
+/** Returns true if the slot map changes in time. */
+async function waitForTopologyChange(set: ShardSet): Promise<boolean> {
   const { revision } = set;
   // Counts polls instead of reading the clock, so a stall of this process does not end the wait.
   for (let ms = 0; ms < TOPOLOGY_WAIT_MS && set.revision === revision; ms += POLL_INTERVAL_MS) {

@@ -3,12 +3,13 @@ import { expect } from "bun:test";
 import { slotOf, tagsFor } from "../../../support/load/slots.ts";
 import type { Argument, Plain } from "../../../support/resp.ts";
 import type { Simulation } from "../../io/simulation.ts";
-import { type Connection, PORT } from "../connection.ts";
+import { type Connection, isError, PORT } from "../connection.ts";
 import { ProxyServer } from "../proxy.ts";
 import {
   killAndRestart,
   migrateSlot,
   scenario,
+  start,
   startStandalone,
   untilCaughtUp,
   untilPromoted,
@@ -190,6 +191,29 @@ scenario("a master that has restarted without its keys lists none for the proxy"
   expect(await master.call("DBSIZE")).toBe(0);
   for (const request of [["DBSIZE"], ["KEYS", "*"], ["SCAN", 0]])
     expect(await client.call(...request)).toMatch(/CLUSTERDOWN/);
+});
+
+scenario("SCAN fails while an empty node has a master's address, and continues afterwards", async (sim) => {
+  const { cluster, proxy, other: master } = await startBoth(sim, {}, 0, DURABLE);
+  const client = await proxy.connect();
+  await client.must("MSET", ...NAMES.flatMap((name) => [name, 1]));
+  const errors: Plain[] = [];
+  const missed = await missedBy(async (cursor) => {
+    if (cursor === "0" || errors.length > 0) return client.must("SCAN", cursor);
+    master.kill();
+    master.startEmptyNode();
+    await sim.sleep(1000);
+    const reply = await client.call("SCAN", cursor);
+    errors.push(reply);
+    await start(sim, master);
+    await cluster.untilHealthy();
+    await sim.sleep(1000);
+    return isError(reply) ? [cursor, []] : reply;
+  });
+  expect({ errors, missed }).toEqual({
+    errors: [expect.stringMatching(/CLUSTERDOWN No master/)],
+    missed: [],
+  });
 });
 
 for (const restarted of ["shards", "proxy"])
