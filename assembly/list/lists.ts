@@ -154,7 +154,7 @@ export function brpop(): i32 {
 
 function popWithoutBlocking(fromFront: bool): i32 {
   if (!canPopNow(TYPE_LIST)) return LEFT_TO_HANDLER;
-  openToWrite();
+  assert(openToWrite() == 1);
   const start = beginPop(1);
   return endPop(start, popOne(fromFront), fromFront ? "LPOP" : "RPOP");
 }

@@ -68,7 +68,7 @@ function findFreeNode(table: Table): bool {
 function addKey(table: Table, key: usize): Node {
   let node = mainNode(table, key);
   if (!node.isFree) {
-    findFreeNode(table);
+    assert(findFreeNode(table));
     const spare = changetype<Node>((table.freeEnd -= At.NODE_BYTES));
     let previous = mainNode(table, node.key.content);
     if (previous == node) {
@@ -104,5 +104,5 @@ function doubleNodes(L: usize, table: Table): void {
     const node = changetype<Node>((at -= At.NODE_BYTES));
     inline.always(addKey(table, node.key.content)).value.assign(node.value);
   }
-  resize(L, old, oldBytes, 0);
+  assert(resize(L, old, oldBytes, 0) == 0);
 }

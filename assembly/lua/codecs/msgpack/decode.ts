@@ -102,7 +102,7 @@ export class Decoder {
       C.lua_pushnumber(this.L, this.readNumber(format));
     else if (format == Format.False || format == Format.True)
       push(this.L, Type.Boolean).content = format - Format.False;
-    else if (format == Format.Nil) push(this.L, Type.Nil);
+    else if (format == Format.Nil) push(this.L, Type.Nil).content = 0;
     else Message.begin("Bad data format in input.").raise(this.L);
     return false;
   }
@@ -120,7 +120,7 @@ export class Decoder {
     C.lua_createtable(this.L, 0, 0);
     this.reserveSlot("in function mp_decode_to_lua_array");
     if (count == 0) return false;
-    push(this.L, Type.Nil); // the slot of the index
+    push(this.L, Type.Nil).content = 0; // the slot of the index
     level.remaining = count;
     level.index = 1;
     level.isRegular = true;
