@@ -110,11 +110,11 @@ for (const returns of [false, true])
       const route = sim.network.route(proxy.host, source.host);
       // A young proxy lists all slots, 16 per round trip. This call reaches the slot in its second batch.
       const first = (await client.must("SCAN", 0)) as [string];
-      const start = String((BigInt(first[0]) & ~16_383n) | BigInt(slot - 20));
+      const nearSlot = String((BigInt(first[0]) & ~16_383n) | BigInt(slot - 20));
       const missed = await missedBy(async (cursor) => {
         if (cursor !== "0") return client.must("SCAN", cursor);
         route.extraDelayMs = 400;
-        const reply = client.must("SCAN", start, "COUNT", 1);
+        const reply = client.must("SCAN", nearSlot, "COUNT", 1);
         await sim.sleep(500);
         await migrateSlot(sim, source, target, slot);
         await sim.sleep(800);
