@@ -8,6 +8,8 @@ import type { Row } from "./table.ts";
 const ofGroup: Partial<Record<Group, AclCategory>> = {
   bf: "bloom",
   bitmap: "bitmap",
+  cf: "cuckoo",
+  cms: "cms",
   connection: "connection",
   generic: "keyspace",
   geo: "geo",
@@ -22,6 +24,9 @@ const ofGroup: Partial<Record<Group, AclCategory>> = {
   "sorted-set": "sortedset",
   stream: "stream",
   string: "string",
+  tdigest: "tdigest",
+  timeseries: "timeseries",
+  topk: "topk",
   transactions: "transaction",
 };
 

@@ -14,7 +14,9 @@ import type { KeyFinder } from "./getkeys.ts";
 export type Group =
   | "bf"
   | "bitmap"
+  | "cf"
   | "cluster"
+  | "cms"
   | "connection"
   | "generic"
   | "geo"
@@ -31,6 +33,9 @@ export type Group =
   | "sorted-set"
   | "stream"
   | "string"
+  | "tdigest"
+  | "timeseries"
+  | "topk"
   | "transactions";
 
 /** ACL categories, in the order COMMAND INFO prints them. */
@@ -59,6 +64,11 @@ export const aclCategories = [
   "json",
   "bloom",
   "search",
+  "cuckoo",
+  "cms",
+  "topk",
+  "tdigest",
+  "timeseries",
 ] as const;
 export type AclCategory = (typeof aclCategories)[number];
 

@@ -9,18 +9,19 @@ export interface BuiltInModule {
   readonly name: string;
   /** The version whose replies slotmesh follows: major * 10000 + minor * 100 + patch. */
   readonly version: number;
-  /** The group of the module's commands. */
-  readonly group: Group;
+  /** The groups of the module's commands. */
+  readonly groups: readonly Group[];
 }
 
 export const BUILT_IN_MODULES: readonly BuiltInModule[] = [
-  { name: "ReJSON", version: 80_800, group: "json" },
-  { name: "bf", version: 80_800, group: "bf" },
-  { name: "search", version: 80_002, group: "search" },
+  { name: "ReJSON", version: 80_800, groups: ["json"] },
+  { name: "bf", version: 80_800, groups: ["bf", "cf", "cms", "topk", "tdigest"] },
+  { name: "search", version: 80_002, groups: ["search"] },
+  { name: "timeseries", version: 81_000, groups: ["timeseries"] },
 ];
 
 export const moduleOf = (group: Group): BuiltInModule | undefined =>
-  BUILT_IN_MODULES.find((module) => module.group === group);
+  BUILT_IN_MODULES.find((module) => module.groups.includes(group));
 
 /** Every connection may send HELLO, and a minimal client may depend on the exact reply of Redis 7.0. */
 export const modulesInHello = (

@@ -48,7 +48,7 @@ export function learnedCommandsOf(reply: Uint8Array): RoutedCommands {
   );
   const others = learned.filter(({ name }) => commandTable.named(name) === undefined);
   const groups = new Set(learned.map(({ name }) => commandTable.named(name)?.group));
-  const modules = BUILT_IN_MODULES.filter(({ group }) => groups.has(group));
+  const modules = BUILT_IN_MODULES.filter((module) => module.groups.some((group) => groups.has(group)));
   return routedCommandsOf(new CommandTable([...known, family("generic", others)]), modules);
 }
 
