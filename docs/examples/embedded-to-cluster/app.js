@@ -2,7 +2,8 @@
 import { Redis } from "ioredis";
 import { openServer } from "slotmesh";
 
-const url = process.env.REDIS_URL ?? (await openServer({ dir: "./data/redis" })).url;
+const config = { "compat-version": 8 };
+const url = process.env.REDIS_URL ?? (await openServer({ dir: "./data/redis", config })).url;
 const redis = new Redis(url, { protocol: 2 });
 
 // These keys have different hash slots, so on a cluster the transaction needs a pinned database.

@@ -7,7 +7,7 @@ let server;
 let redis;
 
 beforeAll(async () => {
-  server = await startServer();
+  server = await startServer({ config: { "compat-version": 8 } });
   redis = new Redis(server.url);
 });
 afterEach(async () => {

@@ -1,10 +1,13 @@
 import { Cluster } from "ioredis";
-import { test } from "slotmesh/vitest";
+import { createTest } from "slotmesh/vitest";
 import { expect, onTestFinished, vi } from "vitest";
 import { startMailer } from "./mailer.ts";
 
 const HOUR_MS = 3_600_000;
 const WAIT = { timeout: 45_000 };
+
+const config = { "compat-version": 8 };
+const test = createTest({ server: { config }, cluster: { config } });
 
 test("mails are sent before and after a master dies", async ({ cluster }) => {
   // With the ready check, a worker that reconnects during the outage never takes a job again.

@@ -39,6 +39,8 @@ export function createSecrets(directory: InitDirectory, usesNames: boolean): voi
       `cluster-bus-secret ${randomHex(SECRET_BYTES)}`,
       "# Each database from 1 up lives whole on one shard. Database 0 is sharded by key.",
       "cluster-pinned-databases yes",
+      "# The nodes report Redis 8. Some client libraries turn features off for a server below 7.4.",
+      "compat-version 8",
       "# With timestamps, slotmesh restore --until can go back to any second since the last AOF rewrite.",
       "aof-timestamp-enabled yes",
       ...(usesNames ? [REDIRECT_TO_NAMES] : []),
