@@ -83,7 +83,8 @@ const BUILT_IN_REASONS: Readonly<Record<string, string>> = {
   libjson: "JSON is built in",
   redisearch: "search is built in",
   libsearch: "search is built in, with RediSearch's commands",
-  redisbloom: "Bloom filters are built in, and the module's other types are not supported",
+  redisbloom: "Bloom filters, cuckoo filters and sketches are built in",
+  redistimeseries: "time series are built in",
   libvalkey_bloom: "Bloom filters are built in, with RedisBloom's format",
 };
 const DATA_MODULE_SETTING = /^(search|json|bf|cf|ts)[-.][\w-]+$/i;
@@ -99,5 +100,5 @@ export const isDataModuleLine = ([name = "", value]: readonly string[]): boolean
 /** Returns why a line that `isDataModuleLine` accepts is ignored. */
 export function ignoredModuleReason([name = "", value = ""]: readonly string[]): string {
   if (name.toLowerCase() !== "loadmodule") return "the settings of modules are not supported";
-  return BUILT_IN_REASONS[DATA_MODULE.exec(value)![2]!] ?? "loadable modules are not supported";
+  return BUILT_IN_REASONS[DATA_MODULE.exec(value)![2]!]!;
 }

@@ -5,17 +5,25 @@ export interface ModuleType {
   readonly name: string;
   /** For messages, in the singular. */
   readonly noun: string;
+  /** Default: the noun with an s. */
+  readonly plural?: string;
   /** The Redis module that provides the type. */
   readonly module: string;
   /** A command that needs arguments, and that only a server with the type has. */
   readonly probe: string;
+  /** The `REPLCONF capa` argument with which a slotmesh replica announces the type. */
+  readonly capability: string;
 }
+
+const JSON_AND_BLOOM = "slotmesh-json-bloom";
+const SERIES_AND_SKETCHES = "slotmesh-series-sketches";
 
 export const JSON_TYPE: ModuleType = {
   name: "ReJSON-RL",
   noun: "JSON document",
   module: "RedisJSON",
   probe: "JSON.GET",
+  capability: JSON_AND_BLOOM,
 };
 
 export const BLOOM_TYPE: ModuleType = {
@@ -24,14 +32,73 @@ export const BLOOM_TYPE: ModuleType = {
   module: "RedisBloom",
   // valkey-bloom has most BF commands, but not this one, and its values have another type.
   probe: "BF.SCANDUMP",
+  capability: JSON_AND_BLOOM,
 };
 
-export const MODULE_TYPES: readonly ModuleType[] = [JSON_TYPE, BLOOM_TYPE];
+export const SERIES_TYPE: ModuleType = {
+  name: "TSDB-TYPE",
+  noun: "time series",
+  plural: "time series",
+  module: "RedisTimeSeries",
+  probe: "TS.INFO",
+  capability: SERIES_AND_SKETCHES,
+};
+
+export const CUCKOO_TYPE: ModuleType = {
+  name: "MBbloomCF",
+  noun: "cuckoo filter",
+  module: "RedisBloom",
+  probe: "CF.SCANDUMP",
+  capability: SERIES_AND_SKETCHES,
+};
+
+export const COUNT_MIN_TYPE: ModuleType = {
+  name: "CMSk-TYPE",
+  noun: "count-min sketch",
+  plural: "count-min sketches",
+  module: "RedisBloom",
+  probe: "CMS.INFO",
+  capability: SERIES_AND_SKETCHES,
+};
+
+export const TOP_K_TYPE: ModuleType = {
+  name: "TopK-TYPE",
+  noun: "top-k sketch",
+  plural: "top-k sketches",
+  module: "RedisBloom",
+  probe: "TOPK.INFO",
+  capability: SERIES_AND_SKETCHES,
+};
+
+export const T_DIGEST_TYPE: ModuleType = {
+  name: "TDIS-TYPE",
+  noun: "t-digest",
+  module: "RedisBloom",
+  probe: "TDIGEST.INFO",
+  capability: SERIES_AND_SKETCHES,
+};
+
+export const MODULE_TYPES: readonly ModuleType[] = [
+  JSON_TYPE,
+  BLOOM_TYPE,
+  SERIES_TYPE,
+  CUCKOO_TYPE,
+  COUNT_MIN_TYPE,
+  TOP_K_TYPE,
+  T_DIGEST_TYPE,
+];
+
+/** @param name the reply of TYPE */
+export const moduleTypeNamed = (name: string): ModuleType | undefined =>
+  MODULE_TYPES.find((type) => type.name === name);
+
+const listText = (items: readonly string[]): string =>
+  items.length < 2 ? items.join("") : `${items.slice(0, -1).join(", ")} and ${items.at(-1)}`;
 
 /** Such as "JSON documents (ReJSON-RL) and Bloom filters (MBbloom--)". */
 export const typesText = (types: readonly ModuleType[]): string =>
-  types.map(({ noun, name }) => `${noun}s (${name})`).join(" and ");
+  listText(types.map(({ noun, plural = `${noun}s`, name }) => `${plural} (${name})`));
 
 /** Such as "RedisJSON and RedisBloom". */
 export const modulesText = (types: readonly ModuleType[]): string =>
-  types.map(({ module }) => module).join(" and ");
+  listText([...new Set(types.map(({ module }) => module))]);

@@ -8,7 +8,7 @@ import {
   RDB_VERSION_FIELD_EXPIRY,
 } from "../../assembly/rdb/format.ts";
 import { unsupportedText } from "./errors.ts";
-import { MODULE_TYPES } from "./module-types.ts";
+import { moduleTypeNamed } from "./module-types.ts";
 import { MODULE_VERSION_MASK } from "../engine/rdb.ts";
 
 /** Size of the ID of a module type, as an RDB length: nine 6-bit characters, then a 10-bit version. */
@@ -76,7 +76,7 @@ export function unsupportedName(type: number, value: Uint8Array): string {
   if (type === RDB_KEY_METADATA) return "a module's key metadata";
   const name = moduleTypeName(value);
   // Of these types, only some encodings are unsupported.
-  const known = MODULE_TYPES.find((one) => one.name === name);
+  const known = moduleTypeNamed(name);
   if (known !== undefined) return `a ${known.noun} in encoding ${moduleVersionOf(value)} (type ${name})`;
   return unsupportedTypeName(name);
 }

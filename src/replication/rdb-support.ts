@@ -1,10 +1,8 @@
 // How a replica announces the RDB versions and the types that it reads.
+import { MODULE_TYPES } from "../rdb/module-types.ts";
 
 /** Sent as `REPLCONF capa` by a slotmesh replica that reads Redis's RDB versions up to 14. */
 export const RDB_CAPABILITY = "slotmesh-rdb-14";
-
-/** Sent likewise by a slotmesh replica that stores JSON documents and Bloom filters. */
-export const MODULE_TYPES_CAPABILITY = "slotmesh-json-bloom";
 
 /** Sent likewise by a replica with `cluster-pinned-databases`, followed by its highest database. */
 export const PINNED_CAPABILITY = "slotmesh-pinned-";
@@ -17,7 +15,7 @@ export const CAPABILITY_ARGUMENTS: readonly string[] = [
   "eof",
   "psync2",
   RDB_CAPABILITY,
-  MODULE_TYPES_CAPABILITY,
+  ...new Set(MODULE_TYPES.map(({ capability }) => capability)),
 ].flatMap((name) => ["capa", name]);
 
 /** Fields of INFO replication: the module types that the data has, and the replicas that may lack them. */

@@ -1,7 +1,7 @@
 // The internal client that replays the master's stream or the AOF. It skips admission and gets no replies. A
 // command that cannot run on this server stops the replay, because the data would diverge. A syntax error does
 // not: Redis and Valkey propagate some valid requests in a malformed form, and skip those themselves. Their
-// modules do not, so a failed write to a JSON document or a Bloom filter shows that the data has diverged.
+// modules do not, so a failed write to a module's type shows that the data has diverged.
 import { UNSUPPORTED_SUFFIX } from "../../../assembly/abi.ts";
 import { commandTable } from "../../commands/families.ts";
 import type { Args } from "../../engine/args.ts";
@@ -55,7 +55,7 @@ const isUnsupported = (error: string, command: string): boolean =>
   error === SYNTAX.message ||
   error === wrongArgumentCount(command).message;
 
-/** Describes a failed write to a JSON document or a Bloom filter, if it must stop the replay. */
+/** Describes a failed write to a module's type, if it must stop the replay. */
 function moduleCauseOf(error: string, command: string, listener: StreamListener): string | undefined {
   if (listener.mayHaveOtherData?.() === true && !isUnsupported(error, command)) return undefined;
   const row = commandTable.named(command);

@@ -14,7 +14,6 @@ import {
 import { answerPsync, type PsyncRequest } from "../../replication/psync.ts";
 import {
   DATABASE_INDEXES_CAPABILITY,
-  MODULE_TYPES_CAPABILITY,
   RDB_CAPABILITY,
   PINNED_CAPABILITY,
 } from "../../replication/rdb-support.ts";
@@ -138,7 +137,7 @@ export class ReplicationMaster {
         if (fact.name === "psync2") link.supportsPsync2 = true;
         if (fact.name === "rdb-channel-repl") link.isRedis8 = true;
         if (fact.name === RDB_CAPABILITY) link.readsEveryVersion = true;
-        if (fact.name === MODULE_TYPES_CAPABILITY) link.hasModuleTypes = true;
+        link.unconfirmedTypes = link.unconfirmedTypes.filter(({ capability }) => capability !== fact.name);
         if (fact.name === DATABASE_INDEXES_CAPABILITY) link.storesPinnedIndexes = true;
         if (fact.name.startsWith(PINNED_CAPABILITY))
           link.pinnedDatabases = Number(fact.name.slice(PINNED_CAPABILITY.length)) || 0;

@@ -134,7 +134,7 @@ export class ReplicaFormats {
     if (seconds <= 0) return undefined;
     const needs = [
       ...(failure.mayLackVersion ? [`RDB version ${failure.rdbVersion}`] : []),
-      ...(this.types.mayLack(link) ? [typesText(this.types.inUse)] : []),
+      ...(this.types.mayLack(link) ? [typesText(this.types.inDoubt(link))] : []),
     ];
     if (needs.length === 0) return undefined;
     return `the data needs ${needs.join(" and ")}, which the replica did not load. Next attempt in ${seconds} seconds`;

@@ -4,6 +4,7 @@
 //       '----------------- (partial resync) ----------------^
 import type { KnownEpochs } from "../../cluster/state/failover.ts";
 import { soon } from "../../io/clock.ts";
+import { type ModuleType, MODULE_TYPES } from "../../rdb/module-types.ts";
 import type { Backlog } from "../../replication/backlog.ts";
 import type { LogReader } from "../../log/shared-bytes.ts";
 import type { ConnectedReplica, ReplicaIdentity } from "../../replication/in-sync-replicas.ts";
@@ -34,12 +35,12 @@ export class ReplicaLink implements ConnectedReplica {
   supportsPsync2 = false;
   /** True for a slotmesh replica that reads every RDB version that this node writes. */
   readsEveryVersion = false;
-  /** True for a slotmesh replica that stores JSON documents and Bloom filters. */
-  hasModuleTypes = false;
+  /** The module types that the replica has not announced. Only slotmesh announces any. */
+  unconfirmedTypes: readonly ModuleType[] = MODULE_TYPES;
   /** The highest pinned database that the replica can store. */
   pinnedDatabases = 0;
   storesPinnedIndexes = false;
-  /** By module type: the engine's count of created values at the last check of `ReplicaTypes`. */
+  /** For each of `unconfirmedTypes`: the engine's count of created values at the last check of `ReplicaTypes`. */
   createdValues: readonly number[] | undefined;
   /** True if the replica has announced a capability that only Redis 8 and later have. */
   isRedis8 = false;

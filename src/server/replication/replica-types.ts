@@ -33,21 +33,25 @@ export class ReplicaTypes {
     return MODULE_TYPES.filter(({ name }) => this.parts.rdb.kindCounts(name).existing > 0);
   }
 
-  /** Returns true if the data has types that the replica has not announced. */
+  /** Returns the types of the data that the replica has not announced. */
+  inDoubt(link: ReplicaLink): readonly ModuleType[] {
+    return isUnconfirmed(link) ? this.inUse.filter((type) => link.unconfirmedTypes.includes(type)) : [];
+  }
+
   mayLack(link: ReplicaLink): boolean {
-    return isUnconfirmed(link) && this.inUse.length > 0;
+    return this.inDoubt(link).length > 0;
   }
 
   /** Called when a sync starts, and periodically for an online replica. */
   check(link: ReplicaLink): void {
     const address = addressOf(link);
-    if (link.hasModuleTypes) this.#unconfirmed.delete(address);
+    if (link.unconfirmedTypes.length === 0) this.#unconfirmed.delete(address);
     if (!isUnconfirmed(link)) return;
-    const counts = MODULE_TYPES.map(({ name }) => this.parts.rdb.kindCounts(name));
+    const counts = link.unconfirmedTypes.map(({ name }) => this.parts.rdb.kindCounts(name));
     const earlier = link.createdValues;
     link.createdValues = counts.map(({ created }) => created);
     // A value that was deleted since the last check has reached the replica too.
-    const sent = MODULE_TYPES.filter((_, i) => {
+    const sent = link.unconfirmedTypes.filter((_, i) => {
       const { existing, created } = counts[i]!;
       return existing > 0 || created !== (earlier?.[i] ?? created);
     });
@@ -91,7 +95,7 @@ export class ReplicaTypes {
 
 /** A client that only downloads an RDB does not load it. */
 const isUnconfirmed = (link: ReplicaLink): boolean =>
-  !link.hasModuleTypes && !link.rdbOnly && !link.withoutKeys;
+  link.unconfirmedTypes.length > 0 && !link.rdbOnly && !link.withoutKeys;
 
 function warningOf(link: ReplicaLink, type: ModuleType): string {
   const [replica, values] = [`Replica ${addressOf(link)}`, typesText([type])];

@@ -8,7 +8,7 @@ import {
 } from "../../../../assembly/rdb/format.ts";
 import { ignoreErrorReply } from "../../../client/errors.ts";
 import { readInfo } from "../../../client/info.ts";
-import { type ModuleType, MODULE_TYPES } from "../../../rdb/module-types.ts";
+import { type ModuleType, moduleTypeNamed } from "../../../rdb/module-types.ts";
 import { payloadVersion } from "../../../rdb/payload.ts";
 import { bytesOf } from "../../../resp/byte-text.ts";
 import type { Part } from "../../../resp/encode.ts";
@@ -117,7 +117,7 @@ const unsupportedType =
   (source: LiveNode, target: LiveNode, missing: readonly ModuleType[]): ProblemOf =>
   async (key) => {
     const type = await source.text("TYPE", key);
-    const moduleType = MODULE_TYPES.find(({ name }) => name === type);
+    const moduleType = moduleTypeNamed(type);
     return (moduleType === undefined ? COMMON_TYPES.has(type) : !missing.includes(moduleType))
       ? undefined
       : `has the type ${keyText(type)}, which ${target.address} does not support`;

@@ -1,5 +1,6 @@
 // Scenarios that decide whether and when a replica replaces its master. No acknowledged key may be lost.
 import { expect, spyOn } from "bun:test";
+import { JSON_TYPE } from "../../../../src/rdb/module-types.ts";
 import type { Simulation } from "../../io/simulation.ts";
 import { type Cluster, NODE_TIMEOUT_MS } from "../cluster.ts";
 import { isError, NO_REPLY } from "../connection.ts";
@@ -88,8 +89,9 @@ const DISABLERS: Readonly<Record<string, (replica: Server, master: Server) => un
   },
   "may lack a type of the data": async (replica, master) => {
     await master.must("JSON.SET", "doc", "$", "{}");
-    master.node!.replication.master.replicas.find(({ member }) => member?.id === replica.id)!.hasModuleTypes =
-      false;
+    master.node!.replication.master.replicas.find(
+      ({ member }) => member?.id === replica.id,
+    )!.unconfirmedTypes = [JSON_TYPE];
   },
   "is paused": (replica) => (replica.process!.isPaused = true),
 };

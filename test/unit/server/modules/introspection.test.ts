@@ -72,8 +72,8 @@ test("the statistics count an error without a code under its first word, as Redi
 test.each([
   ["loadmodule /usr/lib/redis/modules/rejson.so", "JSON is built in"],
   ["loadmodule redisearch.so", "search is built in"],
-  ["loadmodule redisbloom.so", "Bloom filters are built in"],
-  ["loadmodule redistimeseries.so", "loadable modules are not supported"],
+  ["loadmodule redisbloom.so", "Bloom filters, cuckoo filters and sketches are built in"],
+  ["loadmodule redistimeseries.so", "time series are built in"],
   ["cf-bucket-size 4", "the settings of modules are not supported"],
 ])("the line %j is ignored with its reason", (line, reason) => {
   expect(ignoredModuleReason(line.split(" "))).toStartWith(reason);
