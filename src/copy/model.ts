@@ -60,13 +60,15 @@ export interface KeySink {
   skipped?(kind: Omission): void;
   /** Receives a sentence about data that may be incomplete. The source may repeat it. Default: it is ignored. */
   warning?(text: string): void;
+  /** Receives a compaction rule of a time series, after the series' payload. Default: it is ignored. */
+  rule?(source: SourceKey, destination: Uint8Array): void;
   string(key: SourceKey, value: Uint8Array): void;
   /** Receives a DUMP payload in the oldest RDB version that can hold the value. The sink owns the blocks. */
   payload(key: SourceKey, blocks: readonly Uint8Array[]): void;
   /** Starts a large value, a hash with field expiries, or a collection that was read without DUMP. The value replaces an existing key. */
   pieces(key: SourceKey, type: PiecesType): PieceSink;
   /**
-   * @param description names the type, such as "a module's value (type TSDB-TYPE)"
+   * @param description names the type, such as "a module's value (type graphdata)"
    * @param server the address of the target that lacks the type, unless slotmesh itself does
    */
   unsupported(key: SourceKey, description: string, server?: string): void;

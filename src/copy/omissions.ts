@@ -13,6 +13,8 @@ const TEXTS = {
   auxFields: (number) => `${count(number, "AUX field")} of a module or another server`,
   unselectedLibraries: (number) => `${librariesText(number)}: not selected`,
   unselectedIndexes: (number) => `${indexCountText(number)}: not selected`,
+  separatedRules: (number) =>
+    `${count(number, "compaction rule")} whose destination is in another slot, or not selected`,
   existingKeys: (number) => `${keys(number)} that the target already has`,
   existingLibraries: (number) => `${librariesText(number)} that the target already has`,
   existingIndexes: (number) => `${indexCountText(number)} that the target already has`,

@@ -5,7 +5,7 @@ import { Glob } from "../resp/glob.ts";
 import { keyText } from "../rdb/errors.ts";
 import { addCount, count } from "../admin/text/numbers.ts";
 import { indexId, type IndexName } from "./index-names.ts";
-import type { KeySink, PieceSink, PiecesType, SourceKey } from "./model.ts";
+import { type KeySink, type PieceSink, type PiecesType, qualifiedName, type SourceKey } from "./model.ts";
 import { type Omission, Omissions } from "./omissions.ts";
 import { isMarkerKey } from "./target/marker.ts";
 import type { StoredIndex, UnsupportedSearchError } from "../rdb/indexes/stored-index.ts";
@@ -104,6 +104,9 @@ export const collisionError = (key: Uint8Array, database: number, target: number
     `key ${keyText(key)} exists in database ${database} and in another database that also goes to database ${target}, so one value would be lost. Leave out one of them with --skip-db, or map them to different databases.`,
   );
 
+/** Limits the warnings about compaction rules. The omissions count all such rules. */
+const MAX_NAMED_RULES = 10;
+
 /** Passes the selected keys on, with their target databases. Never calls the next sink's `unsupported`. */
 export class SelectingSink implements KeySink {
   /** The number of skipped keys, by the description of their unsupported type. */
@@ -117,9 +120,11 @@ export class SelectingSink implements KeySink {
   /** The search indexes stay here: a target can create them only when all shards have reported theirs. */
   readonly indexes: SourceIndexes;
 
+  /** @param slotOf returns the slot of a key on the target. Without it, compaction rules are not checked. */
   constructor(
     private readonly selection: Selection,
     private readonly next: Omit<KeySink, "unsupported">,
+    private readonly slotOf?: (database: number, key: Uint8Array) => number,
   ) {
     this.indexes = selection.createIndexes();
   }
@@ -153,6 +158,22 @@ export class SelectingSink implements KeySink {
 
   warning(text: string): void {
     this.warnings.add(text);
+  }
+
+  rule(source: SourceKey, destination: Uint8Array): void {
+    if (this.slotOf === undefined) return;
+    const { database, key } = this.#mapped(source);
+    const isSelected = this.selection.includes(source.database, destination);
+    if (isSelected && this.slotOf(database, key) === this.slotOf(database, destination)) return;
+    // A destination has only one rule.
+    this.omissions.add("separatedRules", qualifiedName({ ...source, key: destination }));
+    if (this.omissions.counts.separatedRules! > MAX_NAMED_RULES) return;
+    const cause = isSelected
+      ? "the keys are in different slots of the target. Give both keys the same hash tag, or use a pinned database"
+      : "its destination is not selected";
+    this.warning(
+      `The compaction rule from ${keyText(key)} to ${keyText(destination)} is lost, because ${cause}.`,
+    );
   }
 
   string(key: SourceKey, value: Uint8Array): void {

@@ -33,6 +33,7 @@ export function overrideSink(sink: KeySink, overrides: Partial<KeySink>): KeySin
     unsupportedSearch: (error) => sink.unsupportedSearch?.(error),
     skipped: (kind) => sink.skipped?.(kind),
     warning: (text) => sink.warning?.(text),
+    rule: (source, destination) => sink.rule?.(source, destination),
     string: (key, value) => sink.string(key, value),
     payload: (key, blocks) => sink.payload(key, blocks),
     pieces: (key, type) => sink.pieces(key, type),

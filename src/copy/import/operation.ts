@@ -107,7 +107,7 @@ class ImportRun {
     private readonly writer: TargetWriter,
     private readonly ui: OperatorUi,
   ) {
-    this.#sink = new SelectingSink(plan.selection, writer);
+    this.#sink = new SelectingSink(plan.selection, writer, (database, key) => writer.slotOf(database, key));
     const prefersScan = plan.method === "psync" && plan.selection.options.skipsUnsupported !== true;
     this.#meter = new Meter(shiftedSink(prefersScan ? preferringScan(this.#sink) : this.#sink, plan.shift));
     this.#indexes = new TargetIndexes(plan.target, this.#sink.indexes, options.replaces === true);

@@ -78,7 +78,7 @@ export async function prepareFill(
     );
 
   const needs = new NeedsSink(nowMs() + (earliestClock(deployment.shards)?.ms ?? 0), layout);
-  const check = new SourceCheck(selection, needs);
+  const check = new SourceCheck(selection, needs, deployment);
   // The indexes of a pinned database were lost with its slot.
   const index = (entry: StoredIndex): void =>
     ownsDatabase({ ...layout, slots }, entry.database) === true

@@ -4,7 +4,7 @@ import { addCount, sum } from "../../admin/text/numbers.ts";
 import type { OperatorUi } from "../../admin/operator-ui.ts";
 import { earliestClock } from "../clocks.ts";
 import type { Deployment } from "../deployment.ts";
-import { layoutOf } from "../key-slots.ts";
+import { keySlot, layoutOf } from "../key-slots.ts";
 import type { SourceKey, StoredSource } from "../model.ts";
 import { withProgress } from "../progress.ts";
 import { SelectingSink, type Selection } from "../selection.ts";
@@ -22,8 +22,9 @@ export class SourceCheck extends SelectingSink {
   constructor(
     selection: Selection,
     readonly needs: NeedsSink,
+    { isCluster, shards }: Deployment,
   ) {
-    super(selection, needs);
+    super(selection, needs, (database, key) => (isCluster ? keySlot(layoutOf(shards), database, key) : 0));
   }
 
   override wants(key: SourceKey): boolean {
@@ -49,7 +50,7 @@ export async function checkSource(
   ui: OperatorUi,
 ): Promise<SourceCheck> {
   const needs = new NeedsSink(nowMs() + (earliestClock(target.shards)?.ms ?? 0), layoutOf(target.shards));
-  const check = new SourceCheck(selection, needs);
+  const check = new SourceCheck(selection, needs, target);
   const position = () => ({
     keys: check.sourceKeys,
     bytes: source.fraction * source.sizeBytes,

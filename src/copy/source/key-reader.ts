@@ -8,7 +8,7 @@ import type { Target } from "../../client/resp-client.ts";
 import { monotonicMs, pause } from "../../io/clock.ts";
 import { keyText } from "../../rdb/errors.ts";
 import type { ReplyError } from "../../resp/errors.ts";
-import type { Deployment } from "../deployment.ts";
+import type { CopiedShard, Deployment } from "../deployment.ts";
 import type { KeySink, PiecesType, SourceKey } from "../model.ts";
 import { NO_VALUES, overrideSink } from "../sinks.ts";
 import { type Steps, stepsOf, type ValueQueries } from "./live/elements.ts";
@@ -191,7 +191,7 @@ export class KeyReader {
     const replies = await server.pipeline(requests);
     const elapsedMs = monotonicMs() - startedAtMs;
     this.#routes.requireOpen();
-    const decode = decodeInto(this.decoder, sink);
+    const decode = decodeInto(this.decoder, sink, this.deployment.shards[0]);
     for (const [i, item] of batch.entries()) {
       const [before, payload, after] = [replies[3 * i], replies[3 * i + 1], replies[3 * i + 2]];
       const error = [payload, before, after].find(isError);
@@ -265,7 +265,11 @@ export class KeyReader {
 }
 
 /** Returns a function that passes a DUMP payload to the sink, or returns false if its format is unknown. */
-function decodeInto(decoder: ValueDecoder, sink: KeySink): (key: SourceKey, payload: Uint8Array) => boolean {
+function decodeInto(
+  decoder: ValueDecoder,
+  sink: KeySink,
+  origin: CopiedShard | undefined,
+): (key: SourceKey, payload: Uint8Array) => boolean {
   let isKnown: boolean;
   const checked = overrideSink(sink, {
     unsupported(key, description, server) {
@@ -276,7 +280,7 @@ function decodeInto(decoder: ValueDecoder, sink: KeySink): (key: SourceKey, payl
   return (key, payload) => {
     isKnown = true;
     try {
-      decoder.dump(key, payload, checked);
+      decoder.dump(key, payload, checked, origin);
     } catch (error) {
       if (!isDecodingError(error)) throw error;
       return false;

@@ -23,6 +23,7 @@ import { corruptValue, keyText, RdbError, UnsupportedValueError } from "../../rd
 import { foreignTypeName, KEYDB_EXPIRIES_LOST } from "../../rdb/foreign-formats.ts";
 import { HashTemplates, isTemplateType } from "../../rdb/hash-templates.ts";
 import { knownVersion } from "../../rdb/header.ts";
+import { SERIES_TYPE } from "../../rdb/module-types.ts";
 import { PayloadBuilder, payloadVersion } from "../../rdb/payload.ts";
 import { COLLECTIONS } from "../../rdb/reader.ts";
 import type { RdbValue } from "../../rdb/sink.ts";
@@ -43,6 +44,7 @@ import { missingTypes } from "../../admin/type-support.ts";
 import { connectServer, type Deployment, type CopiedShard } from "../deployment.ts";
 import type { KeySink, SourceKey } from "../model.ts";
 import { rdbVersionOf } from "../rdb-versions.ts";
+import { ruleDestinations, RULES_NOT_DUMPED } from "./series-rules.ts";
 import type { StreamSplitter } from "./stream-pieces.ts";
 import { ValueEngine } from "./value-engine.ts";
 import { collectionPieces, SEQUENCE_TYPES, stringPieces } from "./value-pieces.ts";
@@ -104,8 +106,14 @@ export class ValueDecoder extends ValueEngine {
     await Promise.all(shards.map(ask));
   }
 
-  /** Passes a DUMP payload to the sink, without calling `wants`. Throws an OperatorError if it is invalid. */
-  dump(key: SourceKey, payload: Uint8Array, sink: KeySink): void {
+  /**
+   * Passes a DUMP payload to the sink, without calling `wants`. Throws an OperatorError if it is invalid.
+   * @param origin the server that has returned the payload
+   */
+  dump(key: SourceKey, payload: Uint8Array, sink: KeySink, origin?: Pick<CopiedShard, "product">): void {
+    const isSeries =
+      payload[0] === RDB_TYPE_MODULE && moduleTypeName(payload.subarray(1)) === SERIES_TYPE.name;
+    if (isSeries && origin?.product !== "slotmesh") sink.warning?.(RULES_NOT_DUMPED);
     try {
       this.#dump(key, plainBytes(payload), sink);
     } catch (error) {
@@ -146,6 +154,8 @@ export class ValueDecoder extends ValueEngine {
       return sink.unsupported(key, error.description);
     }
     sink.payload(key, payload);
+    if (moduleTypeName(bytes) === SERIES_TYPE.name)
+      for (const destination of ruleDestinations(bytes, this.codec)) sink.rule?.(key, destination);
   }
 
   /** Collects the value before decoding it, so that an unsupported value can be skipped. */

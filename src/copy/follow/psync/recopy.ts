@@ -1,5 +1,6 @@
 // Replaces keys on the target with their current values on the source, in a bounded amount of memory.
 import type { KeySink } from "../../model.ts";
+import type { Selection } from "../../selection.ts";
 import { KeyReader } from "../../source/key-reader.ts";
 import { isSplittable } from "../../source/live/large-value.ts";
 import type { SourceMaster } from "../../source/source-master.ts";
@@ -24,6 +25,7 @@ export interface RecopyParts {
   readonly decoder: ValueDecoder;
   /** See `FollowOptions`. */
   readonly sink: KeySink;
+  readonly selection: Selection;
   readonly writer: TargetWriter;
   readonly databases: Databases;
   readonly expiries: ExpiryFilter;
@@ -68,12 +70,29 @@ export class Recopier {
   }
 
   async #dump(master: SourceMaster, replId: string, names: readonly KeyName[]): Promise<void> {
+    // The stream has no commands for the buckets that a rule writes, so the skipped writes of a series would be
+    // missing from its destinations. A destination has no rules of its own.
+    const destinations = await this.#dumpKeys(master, replId, names);
+    if (destinations.length > 0) await this.#dumpKeys(master, replId, destinations);
+  }
+
+  /** Returns the destinations of the keys' compaction rules. */
+  async #dumpKeys(master: SourceMaster, replId: string, names: readonly KeyName[]): Promise<KeyName[]> {
+    const destinations: KeyName[] = [];
+    const sink = overrideSink(this.#sink, {
+      rule: (source, key) => {
+        this.#sink.rule?.(source, key);
+        const { database } = source;
+        if (this.parts.selection.includes(database, key)) destinations.push({ database, key });
+      },
+    });
     const states = await Promise.all(names.map((name) => readKey(master, replId, name)));
     for (const [i, state] of states.entries()) {
-      this.#write(names[i]!, state);
+      this.#write(master, names[i]!, state, sink);
       this.#markCopied(names[i]!, state.offset);
     }
-    await this.#sink.ready();
+    await sink.ready();
+    return destinations;
   }
 
   /**
@@ -99,14 +118,19 @@ export class Recopier {
     this.parts.overwritten.add(name.database, name.key);
   }
 
-  #write({ database, key }: KeyName, { payload, expireAtMs }: KeyState): void {
+  #write(
+    { shard }: SourceMaster,
+    { database, key }: KeyName,
+    { payload, expireAtMs }: KeyState,
+    sink: KeySink,
+  ): void {
     const { databases, decoder, writer } = this.parts;
     const targetDatabase = databases.targetOf(database);
     const sourceKey = { database, key, expireAtMs };
     let isWritten = false;
-    if (payload !== undefined && this.#sink.wants(sourceKey)) {
+    if (payload !== undefined && sink.wants(sourceKey)) {
       const keysBefore = writer.keys;
-      decoder.dump(sourceKey, payload, this.#sink);
+      decoder.dump(sourceKey, payload, sink, shard);
       isWritten = writer.keys > keysBefore;
     }
     // The old value must also go if the new one is empty or has a skipped type.

@@ -32,7 +32,7 @@ const MAX_REST_MS = 500;
 /** An idle source also sends PINGs and expirations, but they are applied within this time. */
 const STALL_MS = 1000;
 
-export interface ShardParts extends RepairParts, Pick<FollowOptions, "selection" | "shift"> {}
+export interface ShardParts extends RepairParts, Pick<FollowOptions, "shift"> {}
 
 /** The replica link, and the history that it reads. */
 interface Stream {

@@ -101,6 +101,7 @@ export class Translator {
       );
     if (row === undefined || !findKeysBySpecs(commandTable, id, args, this.#found))
       return this.#isSkipped(database) ? [] : [{ type: "unknown", database, args }];
+    if (row.fullName === "ts.madd") return this.#splitSamples(args, database);
     const isSplittable = policyOf(row.command, "request") === "multi_shard";
     return isSplittable ? this.#split(args, database) : this.#keyed(row, args, encoded, database);
   }
@@ -177,6 +178,26 @@ export class Translator {
       const effect = isDeletion ? "removal" : "other";
       return [{ type: "replay", database, slot, request, inputs: [], outputs: [key], expiries, effect }];
     });
+  }
+
+  /** Turns TS.MADD into one command per sample, so that a request for several slots recopies no series. */
+  #splitSamples(args: Args, database: number): Change[] {
+    return Array.from({ length: this.#found.count }, (_, n) => this.#found.position(n)).flatMap((at) =>
+      this.selectWritten(database, [args.view(at)]).map(({ key }): Change => {
+        const request = encodeRequest(["TS.MADD", ...viewsOf(args, at, at + 3)]);
+        const [slot, keys] = [this.#slotOf(database, key), [key]];
+        return {
+          type: "replay",
+          database,
+          slot,
+          request,
+          inputs: keys,
+          outputs: keys,
+          expiries: [],
+          effect: "other",
+        };
+      }),
+    );
   }
 
   #keyless(row: Row, args: Args): Change[] {

@@ -4,7 +4,7 @@ import type { Request } from "../../../client/command-link.ts";
 import { isError, isRefusal, isUnknownCommand, textOf } from "../../../client/replies.ts";
 import { monotonicMs } from "../../../io/clock.ts";
 import { keyText } from "../../../rdb/errors.ts";
-import { BLOOM_TYPE, JSON_TYPE, MODULE_TYPES } from "../../../rdb/module-types.ts";
+import { MODULE_TYPES, moduleTypeNamed } from "../../../rdb/module-types.ts";
 import { unsupportedTypeName } from "../../../rdb/unsupported.ts";
 import type { ReplyError } from "../../../resp/errors.ts";
 import { printableLine } from "../../../resp/printable.ts";
@@ -14,7 +14,7 @@ import { expireAtOf, isChangeError, isSameExpiry, type KeyServer, NO_KEY } from 
 import { asOperatorError, type ValueDecoder } from "../values.ts";
 import { readCollection, readHash, readString } from "./collections.ts";
 import { asUnsupported, type Delivery, type Reading } from "./model.ts";
-import { readBloom, readJson } from "./modules.ts";
+import { readModuleValue } from "./modules.ts";
 import { readStream } from "./streams.ts";
 
 const MEMBER_EXPIRIES_LOST =
@@ -111,8 +111,8 @@ export class PlainReader {
     if (type === "list" || type === "set" || type === "zset") return yield* readCollection(type, key);
     if (type === "hash") return yield* readHash(key, hasFieldExpiries);
     if (type === "stream") return yield* readStream(key, this.decoder);
-    if (type === JSON_TYPE.name) return yield* readJson(key, this.decoder);
-    if (type === BLOOM_TYPE.name) return yield* readBloom(key, this.decoder);
+    const moduleType = moduleTypeNamed(type);
+    if (moduleType !== undefined) return yield* readModuleValue(moduleType, key, this.decoder);
     return asUnsupported(unsupportedTypeName(printableLine(type)));
   }
 
