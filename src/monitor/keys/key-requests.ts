@@ -5,6 +5,9 @@ import { parseRedirect, type Redirect } from "../../client/redirect.ts";
 import type { Part } from "../../resp/encode.ts";
 import type { ReplyValue } from "../../resp/reply-reader.ts";
 
+/** Sends a command whose first argument is the key. */
+export type Ask = (command: string, ...args: readonly Part[]) => Promise<ReplyValue>;
+
 export const redirectOf = (error: unknown): Redirect | undefined => parseRedirect(errorReplyOf(error) ?? "");
 
 /** Like `askBytes`, but also reaches a key in a slot that the node is still importing. */

@@ -24,6 +24,15 @@ export interface KeyPage extends Merged<KeyRef & { readonly type: string }> {
   readonly cursor?: string | undefined;
 }
 
+/** The points of a time series, oldest first. */
+export interface SeriesPlot {
+  readonly timestamps: readonly number[];
+  /** Null stands for NaN or an infinite value. */
+  readonly values: readonly (number | null)[];
+  /** Set if each point is the average of a bucket of this length, and not a sample. */
+  readonly bucketMs?: number | undefined;
+}
+
 /** The start of a value, as a table. A string has one column and one row. */
 export interface ValuePreview {
   readonly type: string;
@@ -33,6 +42,7 @@ export interface ValuePreview {
   readonly size?: string | undefined;
   readonly columns: readonly string[];
   readonly rows: readonly (readonly string[])[];
+  readonly plot?: SeriesPlot | undefined;
   /** What the table omits, if anything. */
   readonly notice?: string | undefined;
 }

@@ -3,14 +3,14 @@
 import type { CommandLink } from "../../client/command-link.ts";
 import { shortReasonOf } from "../../client/errors.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
-import type { Part } from "../../resp/encode.ts";
 import { fieldsOf, type ReplyValue } from "../../resp/reply-reader.ts";
 import { formatJson } from "./json-text.ts";
 import { count, grouped } from "../../admin/text/numbers.ts";
-import { arrayOf, askAboutKey, ignoreRefusal, redirectOf, stringsOf } from "./key-requests.ts";
+import { arrayOf, type Ask, askAboutKey, ignoreRefusal, redirectOf, stringsOf } from "./key-requests.ts";
 import { escapeBytes, escapeStart } from "../../admin/text/key-text.ts";
 import type { ValuePreview } from "./model.ts";
-import { BLOOM_TYPE, JSON_TYPE } from "../../rdb/module-types.ts";
+import * as types from "../../rdb/module-types.ts";
+import { readSeries } from "./series-preview.ts";
 
 const MAX_ROWS = 100;
 const MAX_CELL_BYTES = 512;
@@ -20,9 +20,7 @@ const MAX_INDENTED_DEPTH = 16;
 /** Limits the estimated size of the elements that a node sends for one preview. */
 const MAX_TRANSFER_BYTES = 1_048_576;
 
-/** Sends a command whose first argument is the key. */
-type Ask = (command: string, ...args: readonly Part[]) => Promise<ReplyValue>;
-type Table = Pick<ValuePreview, "size" | "columns" | "rows" | "notice">;
+type Table = Pick<ValuePreview, "size" | "columns" | "rows" | "plot" | "notice">;
 
 interface Collection {
   readonly lengthCommand: string;
@@ -84,6 +82,21 @@ const COLLECTIONS = new Map(
   }),
 );
 
+/** A filter or a sketch cannot list its items, so its table has the reply to an INFO command. */
+interface Sketch {
+  readonly command: string;
+  /** The field of the reply that counts the items, if there is one. */
+  readonly itemsField?: string;
+}
+
+const SKETCHES = new Map<string, Sketch>([
+  [types.BLOOM_TYPE.name, { command: "BF.INFO", itemsField: "Number of items inserted" }],
+  [types.CUCKOO_TYPE.name, { command: "CF.INFO", itemsField: "Number of items inserted" }],
+  [types.COUNT_MIN_TYPE.name, { command: "CMS.INFO", itemsField: "count" }],
+  [types.TOP_K_TYPE.name, { command: "TOPK.INFO" }],
+  [types.T_DIGEST_TYPE.name, { command: "TDIGEST.INFO", itemsField: "Observations" }],
+]);
+
 /** Returns undefined if the key does not exist. Rejects with the error reply if the node redirects. */
 export async function readPreview(link: CommandLink, key: Uint8Array): Promise<ValuePreview | undefined> {
   const ask: Ask = (command, ...args) => askAboutKey(link, command, key, ...args);
@@ -109,8 +122,13 @@ const noTable = (notice: string): Table => ({ columns: [], rows: [], notice });
 
 async function readTable(ask: Ask, type: string, memoryBytes: number | undefined): Promise<Table> {
   if (type === "string") return readString(ask);
-  if (type === JSON_TYPE.name) return readDocument(ask, memoryBytes);
-  if (type === BLOOM_TYPE.name) return readFilter(ask);
+  if (type === types.JSON_TYPE.name) return readDocument(ask, memoryBytes);
+  if (type === types.SERIES_TYPE.name) {
+    const { properties, ...series } = await readSeries(ask);
+    return { ...series, ...propertyTable(properties) };
+  }
+  const sketch = SKETCHES.get(type);
+  if (sketch !== undefined) return readSketch(ask, sketch);
   const collection = COLLECTIONS.get(type);
   if (collection === undefined) return noTable("This type has no preview.");
   return readCollection(ask, collection, memoryBytes ?? 0);
@@ -142,17 +160,20 @@ async function readDocument(ask: Ask, memoryBytes: number | undefined): Promise<
   return textTable(escapeBytes(formatJson(text, MAX_INDENTED_DEPTH) ?? text), text.length);
 }
 
-/** A Bloom filter cannot list its items, so the table has its properties. */
-async function readFilter(ask: Ask): Promise<Table> {
-  const properties = fieldsOf(await ask("BF.INFO"));
+async function readSketch(ask: Ask, { command, itemsField }: Sketch): Promise<Table> {
+  const properties = fieldsOf(await ask(command));
   return {
-    size: count(Number(properties.get("Number of items inserted")), "item"),
-    columns: ["Property", "Value"],
-    rows: Array.from(properties, ([name, value]) =>
-      [name, String(value ?? "none")].map((cell) => escapeStart(cell, MAX_CELL_BYTES)),
-    ),
+    size: itemsField && count(Number(properties.get(itemsField)), "item"),
+    ...propertyTable(Array.from(properties, ([name, value]) => [name, String(value ?? "none")])),
   };
 }
+
+/** @param properties names and values, as byte strings */
+const propertyTable = (properties: readonly string[][]): Table => ({
+  columns: ["Property", "Value"],
+  rows: properties.slice(0, MAX_ROWS).map((row) => row.map((cell) => escapeStart(cell, MAX_CELL_BYTES))),
+  notice: properties.length > MAX_ROWS ? `Showing the first ${MAX_ROWS} properties.` : undefined,
+});
 
 async function readCollection(ask: Ask, collection: Collection, memoryBytes: number): Promise<Table> {
   const { lengthCommand, noun, columns, canSkipValues } = collection;

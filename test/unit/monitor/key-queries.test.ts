@@ -61,11 +61,11 @@ test("an unassigned slot is reported", async () => {
   expect(failures).toEqual([{ node: "cluster", reason: "no master serves slot 12182" }]);
 });
 
-test("a module's type gets a notice, and the first master with the key is its owner", async () => {
-  const nodes = ["none", "TSDB-TYPE", "string"].map((type, i) => startMaster(`m${i}`, () => `+${type}`));
+test("an unknown type gets a notice, and the first master with the key is its owner", async () => {
+  const nodes = ["none", "vectorset", "string"].map((type, i) => startMaster(`m${i}`, () => `+${type}`));
   expect(await describeStandaloneKey(nodes, "k")).toMatchObject({
     owner: "m1",
-    value: { type: "TSDB-TYPE", rows: [], notice: "This type has no preview." },
+    value: { type: "vectorset", rows: [], notice: "This type has no preview." },
   });
 });
 

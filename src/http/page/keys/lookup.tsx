@@ -9,6 +9,7 @@ import { type Column, Table } from "../components/table.tsx";
 import { useDashboard } from "../hooks/dashboard.ts";
 import { useRequest } from "../hooks/request.ts";
 import { bytes, milliseconds, multiline, orDash } from "../model/format.ts";
+import { SeriesChart } from "./series-chart.tsx";
 
 export type Selection = Parameters<Api["key"]>[0];
 
@@ -66,7 +67,7 @@ function Details({ hashTag, slot, owner = "–", value, failures }: KeyDetails):
   );
 }
 
-function Preview({ type, size = "–", memoryBytes, ttlMs, columns, rows, notice }: ValuePreview): VNode {
+function Preview({ type, size = "–", memoryBytes, ttlMs, columns, rows, plot, notice }: ValuePreview): VNode {
   const toColumn = (title: string, i: number): Column<readonly string[]> => ({
     title,
     kind: "data",
@@ -82,6 +83,7 @@ function Preview({ type, size = "–", memoryBytes, ttlMs, columns, rows, notice
           TTL: orDash(ttlMs, milliseconds),
         }}
       />
+      {plot !== undefined && <SeriesChart plot={plot} />}
       <Table label="Value" columns={columns.map(toColumn)} rows={rows} />
       {notice !== undefined && <p class="small muted">{notice}</p>}
     </>

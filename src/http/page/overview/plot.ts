@@ -17,34 +17,44 @@ const TICK_STEPS_MS = [5, 10, 15, 30, 60, 120, 300].map((seconds) => seconds * 1
 const HEIGHT = 124;
 const MIN_SPAN_MS = 30_000;
 
-/** `onCursor` receives the index of the data point under the pointer. */
+/** Receives the index of the data point under the pointer. */
+type OnCursor = (index: number | undefined) => void;
+
+export const axisStyle = (): uPlot.Axis => ({
+  stroke: themeValue("--muted"),
+  font: `11px ${themeValue("--font")}`,
+  ticks: { show: false },
+});
+
+export const isolatedPoints = (): uPlot.Series.Points => ({
+  show: false,
+  size: 4,
+  filter: ({ data }, i) => isolatedIndexes([...data[i]!]),
+});
+
+export const baseOptions = (width: number, onCursor: OnCursor): Omit<uPlot.Options, "height" | "series"> => ({
+  width,
+  legend: { show: false },
+  cursor: { y: false, drag: { x: false, y: false } },
+  hooks: { setCursor: [({ cursor }) => onCursor(cursor.idx ?? undefined)] },
+});
+
 export function plotOptions(
   { format, steps, lines }: ChartSpec,
   width: number,
-  onCursor: (index: number | undefined) => void,
+  onCursor: OnCursor,
 ): uPlot.Options {
-  const axis = {
-    stroke: themeValue("--muted"),
-    font: `11px ${themeValue("--font")}`,
-    ticks: { show: false },
-  };
+  const axis = axisStyle();
   const styles = [
     { stroke: themeValue("--accent"), fill: themeValue("--accent-area") },
     { stroke: themeValue("--second-line"), dash: [2 * devicePixelRatio, 2 * devicePixelRatio] },
   ];
-  const points: uPlot.Series.Points = {
-    show: false,
-    size: 4,
-    filter: ({ data }, i) => isolatedIndexes([...data[i]!]),
-  };
+  const points = isolatedPoints();
   return {
-    width,
+    ...baseOptions(width, onCursor),
     height: HEIGHT,
     ms: 1,
     padding: [8, 22, 0, 0],
-    legend: { show: false },
-    cursor: { y: false, drag: { x: false, y: false } },
-    hooks: { setCursor: [({ cursor }) => onCursor(cursor.idx ?? undefined)] },
     scales: {
       x: { range: ({ data: [times] }) => timeRange(times[0] ?? 0, times[times.length - 1] ?? 0) },
       y: { range: (_plot, _min, max) => [0, Math.max(1, max) * 1.15] },
