@@ -99,6 +99,12 @@ export const STATE_BLOOM_CAPACITY = 288;
 export const STATE_BLOOM_EXPANSION = 292;
 /** f64: `maxmemory` if the policy evicts keys, otherwise 0. */
 export const STATE_EVICTION_BYTES = 296;
+/** u32 each: cf-initial-size, cf-bucket-size, cf-max-iterations, cf-expansion-factor and cf-max-expansions. */
+export const STATE_CUCKOO_CAPACITY = 304;
+export const STATE_CUCKOO_BUCKET_SIZE = 308;
+export const STATE_CUCKOO_MAX_ITERATIONS = 312;
+export const STATE_CUCKOO_EXPANSION = 316;
+export const STATE_CUCKOO_MAX_EXPANSIONS = 348;
 /** u32: size of the reserve below STATE_MEMORY_LIMIT (heap/reserve.ts), in pages. */
 export const STATE_RESERVE_PAGES = 320;
 /** u32: a WRITE_ constant, which decides how much of the reserve the running command may use. */

@@ -197,6 +197,15 @@ export { bfLoadchunk, bfScandump } from "./extended/bloom/commands/chunks";
 export { bfExists, bfMexists } from "./extended/bloom/commands/exists";
 export { bfCard, bfDebug, bfInfo } from "./extended/bloom/commands/info";
 export { bfReserve } from "./extended/bloom/commands/reserve";
+export { cmsIncrby, cmsInfo, cmsQuery } from "./extended/countmin/commands/counts";
+export { cmsInitbydim, cmsInitbyprob } from "./extended/countmin/commands/create";
+export { cmsMerge } from "./extended/countmin/commands/merge";
+export { cfAdd, cfAddnx, cfInsert, cfInsertnx } from "./extended/cuckoo/commands/add";
+export { cfLoadchunk, cfScandump } from "./extended/cuckoo/commands/chunks";
+export { cfCompact, cfDel } from "./extended/cuckoo/commands/delete";
+export { cfCount, cfExists, cfMexists } from "./extended/cuckoo/commands/exists";
+export { cfDebug, cfInfo } from "./extended/cuckoo/commands/info";
+export { cfReserve } from "./extended/cuckoo/commands/reserve";
 export { jsonArrappend, jsonArrinsert, jsonArrpop, jsonArrtrim } from "./extended/json/commands/arrays";
 export { jsonGet, jsonMget } from "./extended/json/commands/get";
 export {

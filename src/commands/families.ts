@@ -6,6 +6,8 @@ import { bloomFilters } from "./bloom/rows.ts";
 import { clusterFamily } from "./cluster/rows.ts";
 import { commandFamily } from "./command/rows.ts";
 import { connectionFamily } from "./connection/rows.ts";
+import { countMinSketches } from "./count-min/rows.ts";
+import { cuckooFilters } from "./cuckoo/rows.ts";
 import type { Family } from "./family.ts";
 import { databases, dumpFamily, generic, migrateFamily, migrationFamily } from "./generic/rows.ts";
 import { geospatial } from "./geo/rows.ts";
@@ -57,6 +59,8 @@ export const families: readonly Family[] = [
   blockingSortedSets,
   aclFamily,
   bloomFilters,
+  cuckooFilters,
+  countMinSketches,
   jsonDocuments,
   searchFamily,
 ];

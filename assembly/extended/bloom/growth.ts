@@ -1,8 +1,7 @@
 // Allocates the sub-filters of a command before the command changes anything.
-import { PAGE_BYTES, REFUSED_OUT_OF_MEMORY, STATE_EVICTION_BYTES, STATE_RESERVE_PAGES } from "../../abi";
-import { isReplayed } from "../../base/replay";
-import { heapPages } from "../../heap/pages";
+import { REFUSED_OUT_OF_MEMORY } from "../../abi";
 import { Cause, refuse } from "../../wire/refusal";
+import { canEverFit } from "../size";
 import { Chain, EXACT_SIZE, NON_SCALING } from "./chain";
 import { MAX_BITMAP_BYTES, MAX_SUB_FILTERS } from "./limits";
 import { SubFilter, freeSubFilters } from "./subfilter";
@@ -75,16 +74,8 @@ export function allocateBitmaps(list: SubFilter | null, otherBytes: u64): i32 {
     if (total > MAX_BITMAP_BYTES)
       return refuse("ERR Bloom filter would exceed the maximum size of 2 GiB", Cause.Unsupported);
   }
-  // No allocation has failed, so the host evicts nothing for this refusal.
-  if (!isReplayed() && !fitsEmptyNode(<f64>total, <f64>largest)) return REFUSED_OUT_OF_MEMORY;
+  if (!canEverFit(total, largest)) return REFUSED_OUT_OF_MEMORY;
   for (let filter = list; filter != null; filter = filter!.next)
     if (!filter.allocateBitmap()) return REFUSED_OUT_OF_MEMORY;
   return 0;
-}
-
-/** The largest block counts twice, because the reserve grows by its size (heap/reserve.ts). */
-function fitsEmptyNode(bytes: f64, largestBytes: f64): bool {
-  const evictionBytes = load<f64>(STATE_EVICTION_BYTES);
-  if (evictionBytes > 0 && bytes > evictionBytes) return false;
-  return bytes + largestBytes <= (<f64>heapPages() - load<u32>(STATE_RESERVE_PAGES)) * PAGE_BYTES;
 }

@@ -287,12 +287,14 @@ export class CommandRunner {
 
   /**
    * True if an engine command may log several records that readers must apply together: the expiry of a key and
-   * the write that replaces it, or the creation of a Bloom filter and its first items.
+   * the write that replaces it, or the creation of a Bloom or cuckoo filter and its first items.
    */
   #needsUnit(id: number, status: number): boolean {
     const { requests, table } = this.parts;
     if (requests.memory.u32[EVENT_COUNT] !== 0) return true;
-    return status >= RECORDED && table.rows[id]!.group === "bf";
+    if (status < RECORDED) return false;
+    const { group } = table.rows[id]!;
+    return group === "bf" || group === "cf";
   }
 
   /** The slow path after an engine command: it needs a unit, or there are key listeners or monitors. */

@@ -1,4 +1,4 @@
-// Copies `compat-version`, size limits and the defaults of Bloom filters from the configuration to the engine's
+// Copies `compat-version`, size limits and the defaults of filters from the configuration to the engine's
 // state block.
 import * as abi from "../../../assembly/abi.ts";
 import type { Memory } from "../../engine/memory.ts";
@@ -7,6 +7,11 @@ import type { Config } from "../../config/config.ts";
 const STATE_OFFSETS = [
   ["bf-expansion-factor", abi.STATE_BLOOM_EXPANSION],
   ["bf-initial-size", abi.STATE_BLOOM_CAPACITY],
+  ["cf-bucket-size", abi.STATE_CUCKOO_BUCKET_SIZE],
+  ["cf-expansion-factor", abi.STATE_CUCKOO_EXPANSION],
+  ["cf-initial-size", abi.STATE_CUCKOO_CAPACITY],
+  ["cf-max-expansions", abi.STATE_CUCKOO_MAX_EXPANSIONS],
+  ["cf-max-iterations", abi.STATE_CUCKOO_MAX_ITERATIONS],
   ["list-max-listpack-size", abi.STATE_LIST_MAX_LISTPACK_SIZE],
   ["list-compress-depth", abi.STATE_LIST_COMPRESS_DEPTH],
   ["hash-max-listpack-entries", abi.STATE_HASH_MAX_ENTRIES],

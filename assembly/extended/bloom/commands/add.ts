@@ -1,15 +1,15 @@
 // BF.ADD, BF.MADD and BF.INSERT. Each allocates all that it may need before it sets the first bit.
-import { EVENT_MODIFIED, RECORDED, REFUSED_ARITY, REFUSED_OUT_OF_MEMORY } from "../../../abi";
-import { Events } from "../../../keyspace/events";
+import { RECORDED, REFUSED_ARITY, REFUSED_OUT_OF_MEMORY } from "../../../abi";
 import { recordOf } from "../../../kinds/extended";
 import { Args } from "../../../wire/args";
 import { NOT_OPEN, closeWithArray, openReply } from "../../../wire/deferred";
 import { Cause, refuse } from "../../../wire/refusal";
 import { BOOLEAN_BYTES, MAX_LINE_BYTES, Reply, replyBoolean, replyError } from "../../../wire/reply";
+import { findForWrite, placeOrDispose, recordRequest, reportWrite } from "../../request";
 import { ADDED, Chain, FULL, NON_SCALING } from "../chain";
 import { Spares } from "../growth";
-import { createEntry, findForWrite, isFilter, placeOrDispose, refuseKey, reportChange } from "./key";
-import { Parameters, VALID, recordRequest } from "./parameters";
+import { createEntry, isFilter, refuseKey } from "./key";
+import { Parameters, VALID } from "./parameters";
 
 const ERROR_BYTES: u64 = 40;
 /** Room for the header of a deferred array and for one error. */
@@ -22,7 +22,7 @@ export function bfAdd(): i32 {
     return addItems(entry, 2, Parameters.begin(), false);
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const isAdded = recordOf<Chain>(entry).add(Args.ptr(2), Args.length(2)) == ADDED;
-  report(isAdded);
+  reportWrite(isAdded);
   replyBoolean(isAdded);
   return i32(isAdded);
 }
@@ -86,7 +86,7 @@ function addItems(found: usize, first: u32, parameters: Parameters, isMultiple: 
   if (status == 0) status = isMultiple ? addAll(chain, first) : addOne(chain, first);
   Spares.release();
   if (status < 0) return status;
-  report(status > 0);
+  reportWrite(status > 0);
   return found == 0 ? RECORDED | 1 : status;
 }
 
@@ -138,10 +138,4 @@ function errorOfFull(chain: Chain): string {
   return chain.hasOption(NON_SCALING)
     ? "ERR non scaling filter is full"
     : "ERR problem inserting into filter";
-}
-
-/** As in Redis, WATCH and client tracking also react if every item was present. */
-function report(isChanged: bool): void {
-  if (isChanged) reportChange();
-  else Events.signal(EVENT_MODIFIED, Args.ptr(1), Args.length(1));
 }

@@ -6,17 +6,10 @@ import { recordOf } from "../../../kinds/extended";
 import { Args } from "../../../wire/args";
 import { refuse } from "../../../wire/refusal";
 import { MAX_LINE_BYTES, Reply, replyArray, replyBulk, replyInteger, replyOk } from "../../../wire/reply";
+import { findForRead, findForWrite, placeOrDispose, reportChange } from "../../request";
 import { Chain } from "../chain";
 import { BAD_DATA, decodeHeader, encodeHeader, headerBytes } from "../header";
-import {
-  createEntry,
-  findForRead,
-  findForWrite,
-  isFilter,
-  placeOrDispose,
-  refuseKey,
-  reportChange,
-} from "./key";
+import { createEntry, isFilter, refuseKey } from "./key";
 
 const HEADER_ITERATOR: i64 = 1;
 const MAX_CHUNK_BYTES: u32 = 16 << 20;

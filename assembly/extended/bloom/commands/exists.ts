@@ -3,8 +3,9 @@ import { REFUSED_OUT_OF_MEMORY } from "../../../abi";
 import { recordOf } from "../../../kinds/extended";
 import { Args } from "../../../wire/args";
 import { BOOLEAN_BYTES, MAX_LINE_BYTES, Reply, replyArray, replyBoolean } from "../../../wire/reply";
+import { findForRead } from "../../request";
 import { Chain } from "../chain";
-import { findForRead, isFilter } from "./key";
+import { isFilter } from "./key";
 
 /** BF.EXISTS key item */
 export function bfExists(): i32 {

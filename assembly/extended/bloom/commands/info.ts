@@ -16,9 +16,10 @@ import {
   replySimple,
   writeAscii,
 } from "../../../wire/reply";
+import { findForRead } from "../../request";
 import { Chain, NON_SCALING, WIDE_HASHES } from "../chain";
 import { SubFilter } from "../subfilter";
-import { findForRead, isFilter, refuseKey } from "./key";
+import { isFilter, refuseKey } from "./key";
 
 /** BF.INFO reports RedisBloom's size, which adds these overheads to the bitmaps. MEMORY USAGE has the real size. */
 const REPORTED_CHAIN_BYTES: u64 = 32;

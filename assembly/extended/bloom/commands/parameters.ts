@@ -8,8 +8,8 @@ import {
 import { parseDouble, parsedDouble } from "../../../base/double";
 import { parse, parsedInteger } from "../../../base/integers";
 import { Args } from "../../../wire/args";
-import { RECORD_HEAD, Record } from "../../../wire/record";
 import { refuse } from "../../../wire/refusal";
+import { recordCreation } from "../../request";
 import { Chain, EXACT_SIZE, NON_SCALING, WIDE_HASHES } from "../chain";
 import { TIGHTENING, allocateBitmaps } from "../growth";
 import { encodeHeader, headerBytes } from "../header";
@@ -22,8 +22,6 @@ export const MALFORMED: i32 = 1;
 export const OUT_OF_RANGE: i32 = 2;
 
 const CURRENT: usize = memory.data(offsetof<Parameters>(), 8);
-/** Enough for a BF.LOADCHUNK with one sub-filter, without its key, and the start of another request. */
-const CREATION_BYTES: u32 = 256;
 
 @unmanaged
 export class Parameters {
@@ -74,31 +72,7 @@ export class Parameters {
     chain.options = EXACT_SIZE | WIDE_HASHES | (isScaling ? 0 : NON_SCALING);
     chain.expansion = this.expansion;
     chain.push(filter);
-    return recordCreation(chain) ? allocateBitmaps(filter, 0) : REFUSED_OUT_OF_MEMORY;
+    const isRecorded = recordCreation("BF.LOADCHUNK", encodeHeader(chain), headerBytes(chain));
+    return isRecorded ? allocateBitmaps(filter, 0) : REFUSED_OUT_OF_MEMORY;
   }
-}
-
-/**
- * A replica or a restart may have other defaults. BF.LOADCHUNK is the only command whose result depends on none of
- * them, so it replaces the client's command.
- */
-function recordCreation(chain: Chain): bool {
-  Record.begin();
-  if (!Record.reserve(CREATION_BYTES + Args.length(1))) return false;
-  Record.request(4);
-  Record.text("BF.LOADCHUNK");
-  Record.bytes(Args.ptr(1), Args.length(1));
-  Record.integer(1);
-  Record.bytes(encodeHeader(chain), headerBytes(chain));
-  return true;
-}
-
-/** Appends the current request to the record of a creation. Returns false if out of memory. */
-export function recordRequest(): bool {
-  let bytes: u64 = RECORD_HEAD;
-  for (let i: u32 = 0; i < Args.count(); i++) bytes += RECORD_HEAD + Args.length(i);
-  if (bytes > <u64>i32.MAX_VALUE || !Record.reserve(<u32>bytes)) return false;
-  Record.request(Args.count());
-  for (let i: u32 = 0; i < Args.count(); i++) Record.bytes(Args.ptr(i), Args.length(i));
-  return true;
 }

@@ -4,8 +4,9 @@ import { recordOf } from "../../../kinds/extended";
 import { Args, isWord } from "../../../wire/args";
 import { refuse } from "../../../wire/refusal";
 import { MAX_LINE_BYTES, Reply, replyOk } from "../../../wire/reply";
+import { findForWrite, placeOrDispose, reportChange } from "../../request";
 import { Chain } from "../chain";
-import { createEntry, findForWrite, isFilter, placeOrDispose, reportChange } from "./key";
+import { createEntry, isFilter } from "./key";
 import { MALFORMED, OUT_OF_RANGE, Parameters, VALID } from "./parameters";
 
 const FIRST_OPTION: u32 = 4;

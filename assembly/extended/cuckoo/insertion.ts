@@ -1,0 +1,99 @@
+// Inserts the items of one command. Only an attempt shows whether an item needs a new sub-filter, so a journal keeps
+// the earlier content of each written slot, and a command that fails is rolled back.
+import { REFUSED_OUT_OF_MEMORY } from "../../abi";
+import { Scratch } from "../../heap/scratch";
+import { EMPTY, Filter, fingerprintOf, otherPosition } from "./filter";
+
+// Results of `Insertion.add`. A negative result is a refusal.
+export const ADDED: i32 = 1;
+/** The item has no room, and the filter does not grow. */
+export const FULL: i32 = 2;
+
+/** An entry of the journal: | slot's address u32 | earlier content u8 | */
+const ENTRY_BYTES: u32 = 5;
+const journal = Scratch.at(memory.data(512, 8), 512);
+
+const CURRENT: usize = memory.data(offsetof<Insertion>(), 8);
+
+@unmanaged
+export class Insertion {
+  filter: Filter;
+  addedCount: u32;
+  /** The number of sub-filters before the command. */
+  earlierCount: u32;
+
+  /** End each insertion with `commit` or `rollBack`. */
+  static begin(filter: Filter): Insertion {
+    const insertion = changetype<Insertion>(CURRENT);
+    insertion.filter = filter;
+    insertion.addedCount = 0;
+    insertion.earlierCount = filter.count;
+    return insertion;
+  }
+
+  add(hash: u64): i32 {
+    const filter = this.filter;
+    let result = place(filter, hash);
+    if (result == FULL && filter.expansion != 0) {
+      const status = filter.growTo(filter.count + 1);
+      result = status != 0 ? status : place(filter, hash);
+    }
+    if (result == ADDED) this.addedCount++;
+    return result;
+  }
+
+  commit(): void {
+    this.filter.items += this.addedCount;
+    journal.clear();
+  }
+
+  rollBack(): void {
+    undoTo(0);
+    journal.clear();
+    while (this.filter.count > this.earlierCount) this.filter.pop();
+  }
+}
+
+function place(filter: Filter, hash: u64): i32 {
+  const slot = filter.find(hash, EMPTY);
+  if (slot == 0) return displace(filter, hash);
+  if (!journal.reserve(ENTRY_BYTES)) return REFUSED_OUT_OF_MEMORY;
+  exchange(slot, fingerprintOf(hash));
+  return ADDED;
+}
+
+/** Makes room in the newest sub-filter, by moving a chain of fingerprints to their other buckets. */
+function displace(filter: Filter, hash: u64): i32 {
+  const start = journal.length;
+  const newest = filter.count - 1;
+  let position = <u32>hash;
+  let homeless = fingerprintOf(hash);
+  for (let step: u32 = 0; step < filter.maxIterations; step++) {
+    if (!journal.reserve(2 * ENTRY_BYTES)) return REFUSED_OUT_OF_MEMORY;
+    homeless = exchange(filter.bucketAt(newest, position) + (step % filter.bucketSize), homeless);
+    position = otherPosition(position, homeless);
+    const slot = filter.findInBucket(filter.bucketAt(newest, position), EMPTY);
+    if (slot == 0) continue;
+    exchange(slot, homeless);
+    return ADDED;
+  }
+  undoTo(start);
+  return FULL;
+}
+
+/** Writes a slot, and returns its earlier content. Reserve the journal's entry first. */
+function exchange(slot: usize, fingerprint: u32): u32 {
+  const earlier = load<u8>(slot);
+  const entry = journal.extend(ENTRY_BYTES);
+  store<usize>(entry, slot);
+  store<u8>(entry, earlier, 4);
+  store<u8>(slot, fingerprint);
+  return earlier;
+}
+
+function undoTo(length: u32): void {
+  while (journal.length > length) {
+    journal.length -= ENTRY_BYTES;
+    store<u8>(load<usize>(journal.end()), load<u8>(journal.end(), 4));
+  }
+}
