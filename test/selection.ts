@@ -8,6 +8,7 @@ export const SELECTED: readonly string[] = [
   // Simulations.
   "sim/chaos.test.ts",
   "sim/contract/bloom.test.ts",
+  "sim/contract/cuckoo.test.ts",
   "sim/contract/node.test.ts",
   "sim/sentinel/",
   "sim/solo.test.ts",

@@ -4,6 +4,8 @@ import { consumes, type Form, reads, writes } from "./form.ts";
 const DOCUMENT =
   'JSON.SET doc:# $ {"name":"Ann","age":30,"active":true,"tags":[1,2,3],"home":{"city":"Oslo"}}';
 const FILTER = "BF.MADD filter:# a b c";
+const CUCKOO = "CF.INSERT cuckoo:# CAPACITY 64 ITEMS a b c";
+const COUNT_MIN = "CMS.INITBYDIM counts:# 20 4";
 const PRODUCT = "HSET item:# title `red shoe model#` kind shoe price # vector aaaabbbb";
 const INDEXED = {
   keys: 256,
@@ -60,6 +62,31 @@ export const MODULE_FORMS: readonly Form[] = [
     "BF.INSERT filter:# ITEMS x y",
     { requests: "BF.RESERVE new:# 0.01 100", misses: true },
     { requests: "BF.LOADCHUNK new:# 1 ?", capture: "BF.SCANDUMP filter:0 0", misses: true },
+  ]),
+  ...reads(CUCKOO, [
+    "CF.EXISTS cuckoo:# a",
+    "CF.MEXISTS cuckoo:# a b z",
+    "CF.COUNT cuckoo:# a",
+    "CF.INFO cuckoo:#",
+    "CF.DEBUG cuckoo:#",
+    "CF.SCANDUMP cuckoo:# 0",
+  ]),
+  ...consumes(CUCKOO, [
+    "CF.ADD cuckoo:# x",
+    "CF.ADDNX cuckoo:# x",
+    "CF.INSERT cuckoo:# ITEMS x y",
+    "CF.INSERTNX cuckoo:# ITEMS x y",
+    "CF.DEL cuckoo:# a",
+    "CF.COMPACT cuckoo:#",
+    { requests: "CF.RESERVE new:# 64", misses: true },
+    { requests: "CF.LOADCHUNK new:# 1 ?", capture: "CF.SCANDUMP cuckoo:0 0", misses: true },
+  ]),
+  ...reads(COUNT_MIN, ["CMS.QUERY counts:# a b", "CMS.INFO counts:#"]),
+  ...consumes(COUNT_MIN, [
+    "CMS.INCRBY counts:# a 1",
+    "CMS.MERGE counts:# 1 counts:#",
+    { requests: "CMS.INITBYDIM new:# 20 4", misses: true },
+    { requests: "CMS.INITBYPROB new:# 0.1 0.1", misses: true },
   ]),
   ...reads(PRODUCT, [
     { requests: "FT.SEARCH items model#", ...INDEXED },

@@ -221,6 +221,11 @@ export interface Command {
    * served between the steps.
    */
   readonly preparation?: "payload" | "claimIndex" | "trim" | "addAndTrim" | "slotFlush";
+  /**
+   * The command changes its key although Redis declares it as a read. Like a write, it waits until a snapshot has saved
+   * the key, and while the key is being migrated or prepared.
+   */
+  readonly rewritesKey?: true;
   /** The command moves keys to another server (MIGRATE). */
   readonly migratesKeys?: true;
   /**

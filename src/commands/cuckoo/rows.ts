@@ -36,6 +36,7 @@ export const cuckooFilters = family("cf", [
     arity: -1,
     flags: ["readonly", "module", "fast", "may_replicate"],
     keys: [keyAt(1, "RW", "access", "update")],
+    rewritesKey: true,
     isQuick: false,
     since: "8.0.0",
     complexity: "O(N*S), for N items and S sub-filters.",

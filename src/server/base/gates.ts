@@ -127,7 +127,7 @@ export class Gates {
       (command.waitsForFailover === true ? NEEDS_NO_FAILOVER : 0) |
       (command.preparation === undefined ? 0 : NEEDS_PREPARATION) |
       (command.preparation === undefined && (flags & BLOCKING_POP) === BLOCKING_POP ? NEEDS_PEER : 0) |
-      (command.runs === undefined
+      (command.runs === undefined && command.rewritesKey !== true
         ? 0
         : NEEDS_SNAPSHOT | NEEDS_KEYS_NOT_IN_FLIGHT | NEEDS_UNLOCKED_KEYS | NEEDS_ACKS | NEEDS_DATABASE) |
       (command.whileSubscribed === true ? 0 : NEEDS_UNSUBSCRIBED) |

@@ -252,8 +252,9 @@ export class Router {
   }
 
   #eachKeyWrittenBy(id: number, visit: (key: Slice | undefined) => void): void {
+    const { runs, rewritesKey } = this.table.rows[id]!.command;
     const mayWrite =
-      (this.table.flags[id]! & flagBit.write) !== 0 || this.table.rows[id]!.command.runs !== undefined;
+      (this.table.flags[id]! & flagBit.write) !== 0 || runs !== undefined || rewritesKey === true;
     if (mayWrite && !this.eachKey(id, visit)) visit(undefined);
   }
 

@@ -159,6 +159,47 @@ export const SAMPLES: readonly Sample[] = [
     refusesCopy: true,
   },
   {
+    type: "MBbloomCF",
+    encoding: "raw",
+    create: [["CF.INSERT", "CAPACITY", 8, "ITEMS", ...times(100, String)]],
+    change: ["CF.INSERT", "ITEMS", "a", "b", "c"],
+    refusesCopy: true,
+  },
+  {
+    type: "MBbloomCF",
+    encoding: "raw",
+    variant: "large",
+    create: [
+      ["CF.RESERVE", 262_144],
+      ...times(2, (i): Request => ["CF.LOADCHUNK", 1 + (i + 1) * LONG.length, noise(LONG.length, i + 1)]),
+    ],
+    change: ["CF.ADD", "a"],
+    hasLargeBlock: true,
+    refusesCopy: true,
+  },
+  {
+    type: "CMSk-TYPE",
+    encoding: "raw",
+    create: [
+      ["CMS.INITBYDIM", 20, 3],
+      ["CMS.INCRBY", "a", 5, "b", 7],
+    ],
+    change: ["CMS.INCRBY", "c", 1],
+    refusesCopy: true,
+  },
+  {
+    type: "CMSk-TYPE",
+    encoding: "raw",
+    variant: "large",
+    create: [
+      ["CMS.INITBYDIM", 1000, 50],
+      ["CMS.INCRBY", ...times(3000, (i) => [i, 1 + ((i * 2_654_435_761) % 2 ** 26)]).flat()],
+    ],
+    change: ["CMS.INCRBY", "c", 1],
+    hasLargeBlock: true,
+    refusesCopy: true,
+  },
+  {
     type: "ReJSON-RL",
     encoding: "raw",
     create: [["JSON.SET", "$", '{"list":[1,2.5,"é\\n",null],"id":18446744073709551615}']],

@@ -18,14 +18,14 @@ export class BloomEngine extends InProcess {
     return plain(this.run(...args).reply.value);
   }
 
-  /** Returns all chunks of BF.SCANDUMP, the header first. */
-  chunks(key: string): Chunk[] {
+  /** Returns all chunks of a filter, the header first. */
+  chunks(key: string, command = "BF.SCANDUMP"): Chunk[] {
     const chunks: Chunk[] = [];
     for (;;) {
-      const { value } = this.must("BF.SCANDUMP", key, chunks.at(-1)?.[0] ?? 0).reply;
+      const { value } = this.must(command, key, chunks.at(-1)?.[0] ?? 0).reply;
       const [iterator, data] = value.kind === "array" ? value.items : [];
+      if (iterator !== undefined && plain(iterator) === 0) return chunks;
       if (iterator === undefined || data?.kind !== "bulk") throw new Error("not a chunk");
-      if (plain(iterator) === 0) return chunks;
       chunks.push([Number(plain(iterator)), data.bytes]);
     }
   }

@@ -267,6 +267,17 @@ const USES: Readonly<Record<string, readonly Use[]>> = {
     (r) => [r.pick(["BF.INFO", "BF.CARD", "BF.DEBUG"]), "k"],
     (r) => ["BF.SCANDUMP", "k", r.below(40)],
   ],
+  MBbloomCF: [
+    (r, _k, text) => [r.pick(["CF.ADD", "CF.ADDNX", "CF.COUNT", "CF.DEL"]), "k", text],
+    (r) => ["CF.INSERT", "k", "ITEMS", ...Array.from({ length: many(r) }, (_, i) => i)],
+    (r) => [r.pick(["CF.INFO", "CF.COMPACT", "CF.DEBUG"]), "k"],
+    (r) => ["CF.SCANDUMP", "k", r.below(40)],
+  ],
+  "CMSk-TYPE": [
+    (r, _k, text) => ["CMS.INCRBY", "k", text, some(r)],
+    (_r, _k, text) => ["CMS.QUERY", "k", text],
+    (r) => ["CMS.MERGE", "k", 1, "k", "WEIGHTS", some(r)],
+  ],
 };
 
 const GENERAL: readonly Use[] = [

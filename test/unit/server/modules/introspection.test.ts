@@ -74,7 +74,7 @@ test.each([
   ["loadmodule redisearch.so", "search is built in"],
   ["loadmodule redisbloom.so", "Bloom filters, cuckoo filters and sketches are built in"],
   ["loadmodule redistimeseries.so", "time series are built in"],
-  ["cf-bucket-size 4", "the settings of modules are not supported"],
+  ["search-workers 4", "the settings of modules are not supported"],
 ])("the line %j is ignored with its reason", (line, reason) => {
   expect(ignoredModuleReason(line.split(" "))).toStartWith(reason);
 });
