@@ -11,11 +11,7 @@ test.each([
   ["on >a >b ~x ~y +get +set", "on >b >a ~y ~x -@all +set +get sanitize-payload", ""],
   ["(~a +get) (~b +set)", "(~b +set) (alldbs ~a +get) alldbs", ""],
   ["+get +waitaof (+set +@json)", "+get (+set)", ""],
-  [
-    "+get +@timeseries +bf.add",
-    "+get +cf.add",
-    "remove commands bf.add; add rules +cf.add; remove rules +@timeseries",
-  ],
+  ["+get +bf.add", "+get +graph.query", "remove commands bf.add; add rules +graph.query"],
   ["+get +future db=1", "+get", "remove rules +future db=1"],
   ["off nopass", "on >a", "enable; require a password; add 1 password"],
   ["~a &b", "%R~a", "add keys %R~a; remove keys ~a; remove channels &b"],

@@ -51,6 +51,8 @@ each("%s has a summary, a version and consistent flags", (_, { command }) => {
  */
 const LOOSE_ARITY: ReadonlySet<string> = new Set([
   "bf.debug",
+  "cf.compact",
+  "cf.debug",
   "cluster|migrateslots",
   "ft.aggregate",
   "ft.alter",

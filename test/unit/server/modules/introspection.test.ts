@@ -39,8 +39,11 @@ test("HELLO names the modules only with compat-version 8", () => {
 test.each([
   ["ReJSON", "json", "json.get", 25],
   ["bf", "bloom", "bf.exists", 11],
-])("the commands of %s are found by module and by category", (module, category, example, count) => {
-  const names = client.must(`COMMAND LIST FILTERBY MODULE ${module}`);
+  ["bf", "cuckoo", "cf.exists", 14],
+  ["bf", "cms", "cms.query", 6],
+])("the commands of %s in @%s are found by module and by category", (module, category, example, count) => {
+  const ofModule = client.must(`COMMAND LIST FILTERBY MODULE ${module}`) as string[];
+  const names = ofModule.filter((name) => name.split(".")[0] === example.split(".")[0]);
   expect(names).toHaveLength(count);
   expect(client.must(`COMMAND LIST FILTERBY ACLCAT ${category}`)).toEqual(names);
   expect(client.must(`ACL CAT ${category}`)).toEqual(names);

@@ -56,7 +56,8 @@ test.each([
   const allowed = commandTable.rows.filter((row) => {
     const { flags, arity } = row.command;
     if (row.command.keys === undefined || !flags.includes("module") || !flags.includes(flag)) return false;
-    const args = " k".repeat(arity > 0 ? arity - 1 : Math.max(3, -arity - 1));
+    // "1" is both a key and a valid `numkeys`.
+    const args = " 1".repeat(arity > 0 ? arity - 1 : Math.max(3, -arity - 1));
     return admin.must(`ACL DRYRUN app ${displayNameOf(row)}${args}`) === "OK";
   });
   expect(allowed.map(displayNameOf)).toEqual([]);
