@@ -1,7 +1,7 @@
 // Computes the digest of a DUMP payload. The engine loads the value, and read commands return its elements, so the
 // result does not depend on the payload's encoding.
 import * as abi from "../../../assembly/abi.ts";
-import { RDB_PAYLOAD_FOOTER } from "../../../assembly/rdb/format.ts";
+import { RDB_PAYLOAD_FOOTER, RDB_TYPE_MODULE } from "../../../assembly/rdb/format.ts";
 import { OperatorError } from "../../client/errors.ts";
 import { ReplyArena } from "../../engine/arena.ts";
 import { type EngineCommand, engine } from "../../engine/exports.ts";
@@ -23,7 +23,7 @@ import type { ValueDigest } from "./model.ts";
 import { type Ask, digestStream, type StreamBody } from "./streams.ts";
 import { digestString } from "./strings.ts";
 
-/** The only key in the engine. */
+/** The engine has one key at a time. It has this name, unless its value is a module's. */
 const KEY = bytesOf("value");
 const RELEASE_BUDGET = 1_000_000;
 
@@ -59,26 +59,30 @@ export class PayloadDigester {
    * @param body completes a payload that is a stream's skeleton
    */
   digest(name: Uint8Array, blocks: readonly Uint8Array[], body?: StreamBody): ValueDigest {
+    const payload = blocks.length === 1 ? blocks[0]! : joinBytes(blocks);
+    // A time series keeps its compaction rules only under its own name.
+    const key = payload[0] === RDB_TYPE_MODULE ? name : KEY;
     try {
       // Old RDB files can contain empty collections, which no server loads.
-      return this.#load(name, blocks) ? this.#digestLoaded(body) : { type: "set", content: undefined };
+      return this.#load(key, name, payload)
+        ? this.#digestLoaded(key, body)
+        : { type: "set", content: undefined };
     } catch (error) {
       if (error !== OUT_OF_MEMORY) throw error;
       throw new OperatorError(`the value of key ${keyText(name)} is too large to compare`);
     } finally {
-      this.#keys.delete(KEY);
+      this.#keys.delete(key);
       while (this.#keys.reclaim.release(RELEASE_BUDGET));
     }
   }
 
   /** Returns false if the value is empty. */
-  #load(name: Uint8Array, blocks: readonly Uint8Array[]): boolean {
+  #load(key: Uint8Array, name: Uint8Array, payload: Uint8Array): boolean {
     const refuse = (): never => {
       throw new OperatorError(`the value of key ${keyText(name)} is corrupt`);
     };
-    const payload = blocks.length === 1 ? blocks[0]! : joinBytes(blocks);
     const type = this.#rdb.typeOfByte(payload[0]!, payloadVersion(payload));
-    const value = this.#rdb.incoming(KEY, type, 0, true, refuse);
+    const value = this.#rdb.incoming(key, type, 0, true, refuse);
     value.feed(payload.subarray(1, -RDB_PAYLOAD_FOOTER));
     if (value.needed > 0) value.refuseAsDamaged();
     if (value.isEmpty) value.abandon();
@@ -86,9 +90,9 @@ export class PayloadDigester {
     return !value.isEmpty;
   }
 
-  #digestLoaded(body?: StreamBody): ValueDigest {
+  #digestLoaded(key: Uint8Array, body?: StreamBody): ValueDigest {
     const keys = this.#keys;
-    const type = keys.type(KEY);
+    const type = keys.type(key);
     const collection = READINGS.get(type);
     if (collection !== undefined) return this.#digestCollection(collection);
     if (type === abi.TYPE_STRING) return digestString(keys.bytesOf(keys.string(KEY)!));
@@ -99,7 +103,7 @@ export class PayloadDigester {
       };
     return {
       type: "module",
-      content: new Digest().mixNumber(type).mixBytes(this.#rdb.digestOf(keys.copyIn(KEY))),
+      content: new Digest().mixNumber(type).mixBytes(this.#rdb.digestOf(keys.copyIn(key))),
     };
   }
 
