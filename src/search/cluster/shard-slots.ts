@@ -3,6 +3,7 @@ import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import type { SlotBitmap } from "../../cluster/bus/message.ts";
 import {
   bitmapOf,
+  countSlots,
   differenceOf,
   emptyBitmap,
   hasSlot,
@@ -39,6 +40,12 @@ export function coveredSlots(state: State, requested: SlotBitmap): CoveredSlots 
   const stable = without(owned, leaving.bits, "is transferring the ownership");
   const open = bitmapOf([...migrating.keys(), ...importing.keys()]);
   return without(stable, open, "has a key-by-key migration open");
+}
+
+/** Returns true if this node can answer a query without the other masters. */
+export function servesAllSlots(state: State): boolean {
+  const { slots, slotCount } = state.myself;
+  return slotCount === SLOT_COUNT && countSlots(coveredSlots(state, slots).slots) === SLOT_COUNT;
 }
 
 export function without(covered: CoveredSlots, excluded: SlotBitmap, cause: string): CoveredSlots {

@@ -4,7 +4,7 @@ import type { ClientConnection } from "../connections/client.ts";
 import type { BlockedClients } from "../pubsub/blocked-clients.ts";
 
 /** Writes a reply, or throws a ReplyError. */
-type Write = (reply: Reply) => void;
+export type Write = (reply: Reply) => void;
 
 /**
  * Returns the function that replies. It does nothing once the client has a reply or has disconnected, so a late
@@ -31,4 +31,21 @@ export function deferReply(
   return (write) => {
     if (isWaiting) blockedClients.unblockAfterWrite(client, write);
   };
+}
+
+/**
+ * Replies at once if `start` calls `done` before it returns, and blocks the client otherwise.
+ * @param start may return a function, which is called when a blocked client has its reply or disconnects
+ */
+export function replyWhenDone(
+  blockedClients: BlockedClients,
+  client: ClientConnection,
+  reply: Reply,
+  start: (done: (write: Write) => void) => (() => void) | void,
+): void {
+  let immediate: Write | undefined;
+  let done = (write: Write): void => void (immediate = write);
+  const ended = start((write) => done(write));
+  if (immediate !== undefined) return immediate(reply);
+  done = deferReply(blockedClients, client, 0, undefined, ended ?? undefined);
 }

@@ -1,10 +1,37 @@
-// Decides what a connection may do with REPLCONF SEARCH. The command gives a user nothing that the user lacks.
+// Decides what a connection may do with REPLCONF SEARCH and REPLCONF SERIES. They give a user nothing that the user lacks.
 import { READ_WRITE } from "../../../acl/pattern-set.ts";
 import type { Selector } from "../../../acl/selector.ts";
-import type { User } from "../../../acl/users.ts";
+import type { User, Users } from "../../../acl/users.ts";
 import { allowsRow } from "../../../commands/permissions.ts";
 import type { CommandTable } from "../../../commands/table.ts";
+import { ReplyError } from "../../../resp/errors.ts";
 import { isRead, type Request } from "../../../search/cluster/messages.ts";
+import { echo } from "../../../search/query/errors.ts";
+import type { ClientConnection } from "../../connections/client.ts";
+
+/** Names the user of the library's `command()`, and of the node's own requests. No ACL user can have this name. */
+export const SUPERUSER = " ";
+
+/** Returns the name under which a request travels to other nodes. */
+export const nameOf = (users: Users, user: User): string =>
+  user === users.superuser ? SUPERUSER : user.name;
+
+/** The reverse of `nameOf`. Throws a ReplyError. */
+export function userOf(users: Users, name: string, nodeId: string): User {
+  if (name === SUPERUSER) return users.superuser;
+  const user = users.get(name);
+  if (user?.rules.isEnabled !== true)
+    throw new ReplyError(`NOPERM the user '${echo(name)}' is missing or disabled on node ${nodeId}`);
+  return user;
+}
+
+/** Throws a ReplyError unless the connection may send this option of REPLCONF. */
+export function checkPeer(table: CommandTable, client: ClientConnection, option: "SEARCH" | "SERIES"): void {
+  if (!mayRead(table, client.user))
+    throw new ReplyError(`NOPERM REPLCONF ${option} needs the permission to run PSYNC`);
+  if (client.cannotBlock || client.kind !== "normal")
+    throw new ReplyError(`ERR REPLCONF ${option} is not allowed in a transaction or a replication stream`);
+}
 
 /** False for a command that `rename-command` has renamed or removed. */
 export function canRun(

@@ -1,7 +1,5 @@
 // Decides whether a search command runs on this node alone or on all shards, and blocks its client in the second case.
-import { SLOT_COUNT } from "../../../../assembly/abi.ts";
 import type { Users } from "../../../acl/users.ts";
-import { countSlots } from "../../../cluster/bus/slot-bitmap.ts";
 import { monotonicMs } from "../../../io/clock.ts";
 import type { Log } from "../../../io/serving/log.ts";
 import { nameText } from "../../../rdb/indexes/stored-index.ts";
@@ -9,7 +7,7 @@ import { ReplyError } from "../../../resp/errors.ts";
 import { printableLine } from "../../../resp/printable.ts";
 import type { Reply } from "../../../resp/reply.ts";
 import { isSameVersion } from "../../../catalog/catalog.ts";
-import { activeMasters, coveredSlots } from "../../../search/cluster/shard-slots.ts";
+import { activeMasters, servesAllSlots } from "../../../search/cluster/shard-slots.ts";
 import type { IndexDefinition } from "../../../search/definition/model.ts";
 import { UNKNOWN_INDEX } from "../../../search/results/errors.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
@@ -173,9 +171,7 @@ export class ClusterCommands implements ClusterSearch {
    */
   #actsAlone(client: ClientConnection, isPreferred: () => boolean): boolean {
     if (this.isSolo || client.kind === "master") return true;
-    const { state } = this.parts.cluster;
-    const { slots, slotCount } = state.myself;
-    const servesAll = slotCount === SLOT_COUNT && countSlots(coveredSlots(state, slots).slots) === SLOT_COUNT;
+    const servesAll = servesAllSlots(this.parts.cluster.state);
     if (!client.cannotBlock) return servesAll && isPreferred();
     if (!servesAll) throw NEEDS_ALL_SLOTS;
     return true;

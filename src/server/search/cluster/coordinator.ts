@@ -31,7 +31,7 @@ import type { Operation } from "./operation.ts";
 import type { SearchPeers } from "./peers.ts";
 import { askArbiter, askQuorum } from "./quorum.ts";
 import { RETRY_WINDOW_MS } from "../../catalogs/retries.ts";
-import { nameOf } from "./shard.ts";
+import { nameOf } from "./access.ts";
 
 /** Added to a shard's time limit, so that its own error arrives first. */
 const TRANSIT_MS = 1000;

@@ -1,5 +1,4 @@
 // Asks the masters one question, in rounds, until their answers cover every slot once (search/cluster/coverage.ts).
-import { emptyBitmap, isEmptyBitmap } from "../../../cluster/bus/slot-bitmap.ts";
 import { type ClusterNode, isMaster } from "../../../cluster/node.ts";
 import type { ClusterState } from "../../../cluster/state.ts";
 import { monotonicMs } from "../../../io/clock.ts";
@@ -7,17 +6,13 @@ import { ReplyError } from "../../../resp/errors.ts";
 import { supersedes } from "../../../catalog/catalog.ts";
 import type { CatalogEntry } from "../../../search/catalog.ts";
 import { type Answer, Coverage, type Outcome } from "../../../search/cluster/coverage.ts";
-import {
-  type AnswerResponse,
-  entriesOf,
-  type Question,
-  type Response,
-} from "../../../search/cluster/messages.ts";
+import { entriesOf, type Question, type Response } from "../../../search/cluster/messages.ts";
 import { newestOf } from "../../../catalog/reconciliation.ts";
 import { activeMasters } from "../../../search/cluster/shard-slots.ts";
-import { type Codec, WordReader } from "../../../search/cluster/words.ts";
+import type { Codec } from "../../../search/cluster/words.ts";
 import { isUnknownOperation, OLDER_RELEASE, type SearchPeers, throwIfFinal } from "./peers.ts";
 import { labelOf } from "../../catalogs/peers.ts";
+import { holdsNothing, outcomeOfAnswer } from "../../catalogs/slot-report.ts";
 import type { Operation } from "./operation.ts";
 
 export interface Inquiry<Value> {
@@ -113,7 +108,7 @@ export class Gathering<Value> {
     throwIfFinal(node, response);
     switch (response.type) {
       case "answer":
-        return this.#outcomeOfAnswer(response, receivedAtMs);
+        return outcomeOfAnswer(response, receivedAtMs, this.inquiry.codec.read);
       case "refused": // by a master without slots, which may be of another kind or not set up yet
         return holdsNothing();
       case "unreachable": // a master without slots matters only if it imports a slot whose source has failed over
@@ -128,19 +123,4 @@ export class Gathering<Value> {
         return { report: undefined, cause: response.text };
     }
   }
-
-  #outcomeOfAnswer(
-    { held, stableMs, covered, cause, result }: AnswerResponse,
-    receivedAtMs: number,
-  ): Outcome<Value> {
-    const answer = isEmptyBitmap(covered)
-      ? undefined
-      : { slots: covered, value: this.inquiry.codec.read(new WordReader(result)) };
-    return { report: { held, stableSinceMs: receivedAtMs - stableMs, answer }, cause };
-  }
 }
-
-const holdsNothing = (): Outcome<never> => ({
-  report: { held: emptyBitmap(), stableSinceMs: -Infinity, answer: undefined },
-  cause: "",
-});

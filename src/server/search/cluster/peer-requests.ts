@@ -1,6 +1,5 @@
 // Serves REPLCONF SEARCH: checks the access of a peer's connection, and passes its request to the shard.
 import type { CommandTable } from "../../../commands/table.ts";
-import { ReplyError } from "../../../resp/errors.ts";
 import type { Reply } from "../../../resp/reply.ts";
 import { unavailable } from "../../../catalog/messages.ts";
 import {
@@ -13,8 +12,8 @@ import type { Cluster } from "../../cluster/cluster.ts";
 import type { ClientConnection } from "../../connections/client.ts";
 import type { Clients } from "../../connections/clients.ts";
 import type { BlockedClients } from "../../pubsub/blocked-clients.ts";
-import { deferReply } from "../deferred-reply.ts";
-import { mayRead, mayWrite, needsWriteAccess } from "./access.ts";
+import { replyWhenDone } from "../deferred-reply.ts";
+import { checkPeer, mayWrite, needsWriteAccess } from "./access.ts";
 import { denied } from "./peers.ts";
 import type { LocalShard } from "./shard.ts";
 
@@ -23,14 +22,7 @@ const MAX_RESPONSE_BYTES = 60 * 2 ** 20;
 /** The most that RESP adds to a word. */
 const FRAMING_BYTES = 13;
 
-const NEEDS_PSYNC = new ReplyError("NOPERM REPLCONF SEARCH needs the permission to run PSYNC");
-const NOT_ALLOWED = new ReplyError(
-  "ERR REPLCONF SEARCH is not allowed in a transaction or a replication stream",
-);
-const TOO_LARGE: Response = {
-  type: "failed",
-  text: `ERR the results of one shard exceed ${MAX_RESPONSE_BYTES} bytes: use a smaller LIMIT, or fewer fields in RETURN`,
-};
+const REMEDY = "use a smaller LIMIT, or fewer fields in RETURN";
 
 interface PeerRequestsParts {
   readonly blockedClients: BlockedClients;
@@ -45,19 +37,14 @@ export class PeerRequests {
 
   serve(client: ClientConnection, words: readonly string[], reply: Reply): void {
     const { blockedClients, clients, shard, table } = this.parts;
-    if (!mayRead(table, client.user)) throw NEEDS_PSYNC;
-    if (client.cannotBlock || client.kind !== "normal") throw NOT_ALLOWED;
+    checkPeer(table, client, "SEARCH");
     const envelope = parseEnvelope(words);
     const refusal = this.#refusalOf(client, envelope);
-    if (refusal !== undefined) return writeResponse(reply, refusal);
+    if (refusal !== undefined) return writeResponse(reply, refusal, REMEDY);
     clients.requireAcksFor(client); // the response may reveal writes that the replicas lack
-
-    let immediate: Response | undefined;
-    let respond = (response: Response): void => void (immediate = response);
-    shard.handle(envelope.request, (response) => respond(response));
-    if (immediate !== undefined) return writeResponse(reply, immediate);
-    const answer = deferReply(blockedClients, client, 0, undefined);
-    respond = (response) => answer((later) => writeResponse(later, response));
+    replyWhenDone(blockedClients, client, reply, (done) =>
+      shard.handle(envelope.request, (response) => done((later) => writeResponse(later, response, REMEDY))),
+    );
   }
 
   #refusalOf({ user }: ClientConnection, { from, to, request }: Envelope): Response | undefined {
@@ -72,10 +59,13 @@ export class PeerRequests {
   }
 }
 
-function writeResponse(reply: Reply, response: Response): void {
-  const words = responseWords(response);
-  if (words.reduce((sum, word) => sum + word.length + FRAMING_BYTES, 0) > MAX_RESPONSE_BYTES)
-    return writeResponse(reply, TOO_LARGE);
+/** @param remedy the advice for a client whose result is too large */
+export function writeResponse(reply: Reply, response: Response, remedy: string): void {
+  let words = responseWords(response);
+  if (words.reduce((sum, word) => sum + word.length + FRAMING_BYTES, 0) > MAX_RESPONSE_BYTES) {
+    const text = `ERR the results of one shard exceed ${MAX_RESPONSE_BYTES} bytes: ${remedy}`;
+    words = responseWords({ type: "failed", text });
+  }
   reply.array(words.length);
   for (const word of words) reply.bulkLatin1(word);
 }

@@ -12,7 +12,7 @@ import { RETRY_WINDOW_MS } from "../../catalogs/retries.ts";
 import { type Cursors, mayHaveCursor } from "../cursors.ts";
 import type { Operation } from "./operation.ts";
 import type { SearchPeers } from "./peers.ts";
-import { nameOf } from "./shard.ts";
+import { nameOf } from "./access.ts";
 
 interface RemoteCursorsParts {
   readonly cursors: Cursors;

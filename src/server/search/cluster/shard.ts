@@ -1,13 +1,8 @@
-// Answers the requests of coordinators, this node's own included. A coordinator is the node that has received a
-// client's FT. command and asks all masters. Each answer is computed in one step, together with two sets of slots:
-//
-//   covered   The requested slots that the result is about. This node owns them, and no migration is open for them.
-//   held      All slots in which this node may have the only copy of a key: those that it owns, imports or has keys in.
-//
-// The coordinator uses a result only if no other master held one of its covered slots (search/cluster/coverage.ts).
+// Answers the requests of coordinators, this node's own included. Each answer is computed in one step, together with
+// its report of slots (catalogs/slot-report.ts).
 import type { User, Users } from "../../../acl/users.ts";
 import type { SlotBitmap } from "../../../cluster/bus/message.ts";
-import { bitmapOf, emptyBitmap, isEmptyBitmap } from "../../../cluster/bus/slot-bitmap.ts";
+import { emptyBitmap, isEmptyBitmap } from "../../../cluster/bus/slot-bitmap.ts";
 import type { Keys } from "../../../engine/keys.ts";
 import type { Visibility } from "../../../engine/search/model.ts";
 import { monotonicMs } from "../../../io/clock.ts";
@@ -15,21 +10,15 @@ import { ReplyError } from "../../../resp/errors.ts";
 import { isSameVersion } from "../../../catalog/catalog.ts";
 import { unavailable } from "../../../catalog/messages.ts";
 import { isRead, type QueryRequest, type Request, type Response } from "../../../search/cluster/messages.ts";
-import {
-  type CoveredSlots,
-  coveredSlots,
-  foreignSlots,
-  heldSlots,
-  without,
-} from "../../../search/cluster/shard-slots.ts";
+import { type CoveredSlots, coveredSlots, without } from "../../../search/cluster/shard-slots.ts";
 import { CHUNK, TABLE } from "../../../search/cluster/tables.ts";
 import { RESULTS, STATS } from "../../../search/cluster/words.ts";
 import { parseCursorRequest } from "../../../search/aggregate/plan/cursor.ts";
 import type { IndexDefinition } from "../../../search/definition/model.ts";
-import { echo } from "../../../search/query/errors.ts";
 import { parseSearch } from "../../../search/query/parse.ts";
 import { shardQuery } from "../../../search/results/merge.ts";
 import type { Conditions } from "../../base/conditions.ts";
+import { SlotReport } from "../../catalogs/slot-report.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
 import type { ExecutionFrame } from "../../writes/frame.ts";
 import type { SearchAccess } from "../access.ts";
@@ -38,15 +27,10 @@ import type { Cursors } from "../cursors.ts";
 import type { DocumentDeletions } from "../deletions.ts";
 import type { Indexes } from "../indexes.ts";
 import type { IndexMaintenance } from "../maintenance.ts";
+import { SUPERUSER, userOf } from "./access.ts";
 import type { SharedCatalog } from "./shared-catalog.ts";
 
 export type OnResponse = (response: Response) => void;
-
-/** Names the user of the library's `command()`, and of the node's own requests. No ACL user can have this name. */
-const SUPERUSER = " ";
-
-export const nameOf = (users: Users, user: User): string =>
-  user === users.superuser ? SUPERUSER : user.name;
 
 export const IN_USE = new ReplyError("ERR the index is in use");
 
@@ -77,15 +61,10 @@ interface ShardParts {
 }
 
 export class LocalShard {
-  #routesChangedAtMs = monotonicMs();
-  /** Found on first use. Keys enter a slot of another node only together with a change of the routes. */
-  #foreignSlots: readonly number[] | undefined;
+  readonly #report: SlotReport;
 
   constructor(private readonly parts: ShardParts) {
-    parts.cluster.routesChanged.on(() => {
-      this.#routesChangedAtMs = monotonicMs();
-      this.#foreignSlots = undefined;
-    });
+    this.#report = new SlotReport(parts);
   }
 
   /** Calls `respond` once. Only a deletion does so after this method has returned. */
@@ -100,7 +79,7 @@ export class LocalShard {
   }
 
   #responseTo(request: Request, respond: OnResponse): Response | undefined {
-    const { cluster, conditions, cursors, shared } = this.parts;
+    const { cluster, cursors, shared } = this.parts;
     if (request.type === "cursor")
       return orFailure(() => {
         const chunk = cursors.run(
@@ -111,11 +90,7 @@ export class LocalShard {
         return { type: "chunk", result: CHUNK.write(chunk) };
       });
     if (!cluster.isMaster) return unavailable("is not a master");
-    const obstacle = conditions.isLoading
-      ? "is loading its data"
-      : conditions.areKeysUnavailable.value
-        ? "has too few replicas that acknowledge writes"
-        : undefined;
+    const { obstacle } = this.#report;
     // A query still gets a report, because it may need no slot of this node.
     if (obstacle !== undefined)
       return request.type === "query"
@@ -176,12 +151,7 @@ export class LocalShard {
   }
 
   #userOf(name: string): User {
-    const { cluster, users } = this.parts;
-    if (name === SUPERUSER) return users.superuser;
-    const user = users.get(name);
-    if (user?.rules.isEnabled !== true)
-      throw new ReplyError(`NOPERM the user '${echo(name)}' is missing or disabled on node ${cluster.id}`);
-    return user;
+    return userOf(this.parts.users, name, this.parts.cluster.id);
   }
 
   /** The deletion takes steps, so it covers only the slots that this node still covers at its end. */
@@ -199,18 +169,8 @@ export class LocalShard {
     });
   }
 
-  #answer({ slots, cause }: CoveredSlots, result: readonly string[]): Response {
-    const stableMs = monotonicMs() - this.#routesChangedAtMs;
-    return { type: "answer", held: this.#heldSlots(), stableMs, covered: slots, cause, result };
-  }
-
-  #heldSlots(): SlotBitmap {
-    const { cluster, conditions, keys } = this.parts;
-    // A master learns only after loading whether it was replaced, so its own slots may be outdated until then.
-    if (conditions.isLoading) return bitmapOf([...cluster.state.slots.importing.keys()]);
-    const hasKeys = (slot: number): boolean => keys.slots.countInSlot(slot, 0) > 0;
-    this.#foreignSlots = (this.#foreignSlots ?? foreignSlots(cluster.state, hasKeys)).filter(hasKeys);
-    return heldSlots(cluster.state, this.#foreignSlots);
+  #answer(covered: CoveredSlots, result: readonly string[]): Response {
+    return this.#report.begin(covered)(result);
   }
 }
 
