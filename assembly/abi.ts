@@ -539,8 +539,8 @@ export const CLASS_UNREPORTED = 0x1e00;
 export const CLASS_MODIFIED = 0x1f00;
 
 /**
- * A key may now be ready for blocked clients. The code of the event is EVENT_READY plus the TYPE_ constant of
- * the key's value.
+ * A key may now be ready for blocked clients. The code of the event is EVENT_READY plus the type of the key's value,
+ * as the host sees it.
  */
 export const EVENT_READY = 0x000;
 /** A stream was deleted or overwritten. */
@@ -640,6 +640,17 @@ export const EVENT_JSON_ARRAPPEND = 0xc0a;
 export const EVENT_JSON_ARRINSERT = 0xc0b;
 export const EVENT_JSON_ARRPOP = 0xc0c;
 export const EVENT_JSON_ARRTRIM = 0xc0d;
+export const EVENT_TS_CREATE = 0xc10;
+export const EVENT_TS_ALTER = 0xc11;
+export const EVENT_TS_ADD = 0xc12;
+export const EVENT_TS_ADD_DEST = 0xc13;
+export const EVENT_TS_INCRBY = 0xc14;
+export const EVENT_TS_DECRBY = 0xc15;
+export const EVENT_TS_DEL = 0xc16;
+export const EVENT_TS_CREATERULE_SRC = 0xc17;
+export const EVENT_TS_CREATERULE_DEST = 0xc18;
+export const EVENT_TS_DELETERULE_SRC = 0xc19;
+export const EVENT_TS_DELETERULE_DEST = 0xc1a;
 
 // --- Lookup modes for TypeScript command handlers ----------------------------------------------------------
 /** Updates neither the hit and miss counters nor the access clock. */
@@ -757,3 +768,9 @@ export const SOURCE_NUMBER = 2;
 export const SOURCE_STRING = 3;
 export const SOURCE_ARRAY = 4;
 export const SOURCE_OBJECT = 5;
+
+// --- Time series -------------------------------------------------------------------------------------------
+/** The value count of a matcher that accepts every value of its label (extended/series/filter.ts). */
+export const SERIES_ANY_VALUE = -1;
+/** The most RESP bytes that one time or one value of a row needs, with its share of the headers. */
+export const SERIES_FIELD_BYTES = 48;

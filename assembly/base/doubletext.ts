@@ -1,6 +1,6 @@
 // Formats doubles in the two notations of Redis: C's %.17g (Redis 7.0), and a short one (Redis 8) whose digits
-// come from grisu.ts. A third notation is that of RedisJSON, with the digits of schubfach.ts. All identify every
-// double uniquely.
+// come from grisu.ts. Two more are those of RedisJSON and RedisTimeSeries, with the digits of schubfach.ts. All
+// identify every double uniquely.
 //
 // The 17 digits are computed by scaling the number by a power of ten and rounding to an integer, with
 // ties to even. Common magnitudes use a 128-bit multiplication; all others use big-integer division.
@@ -71,6 +71,27 @@ export function renderJsonDouble(value: f64, at: usize): u32 {
   const first = shortestPower + count - 1;
   if (first >= -5 && first < 16) return sign + formatPlain(count, first, at + sign);
   const end = formatSignificand(count, at + sign);
+  return <u32>(end - at) + render(first, end);
+}
+
+/** Writes a double at `at` like RedisTimeSeries in RESP2 (2.5, 5E-1, 1E16, NaN), and returns the length: at most 24. */
+export function renderSampleDouble(value: f64, at: usize): u32 {
+  if (abs(value) < 1e15 && trunc(value) == value) return renderIntegral(value, at);
+  if (value != value) {
+    store<u32>(at, 0x4e614e); // NaN
+    return 3;
+  }
+  const sign = u32(value < 0);
+  store<u8>(at, 0x2d); // overwritten if the value is positive
+  if (abs(value) == Infinity) {
+    store<u64>(at + sign, 0x7974696e69666e49); // Infinity
+    return sign + 8;
+  }
+  const count = <i32>render(shortestDigits(mantissaOf(value), exponentOf(value)), SCRATCH);
+  const first = shortestPower + count - 1;
+  if (first >= 0 && first < 16) return sign + formatPlain(count, first, at + sign);
+  const end = formatSignificand(count, at + sign);
+  store<u8>(end - 1, 0x45);
   return <u32>(end - at) + render(first, end);
 }
 

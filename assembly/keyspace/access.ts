@@ -26,6 +26,7 @@ import { frequencyOf } from "../table/frequency";
 import { free, sizeOf } from "../heap/heap";
 import { dispose } from "./lazyfree";
 import { externalBytes, reportedEncoding, reportedType } from "../kinds/kind";
+import { prepareKey, settleKey } from "../kinds/extended";
 import { DIGITS, storePlain, storeString, stringEncodingOf } from "./stringvalue";
 import { find, foundHash, insert, removeFound, replaceFound, reshapeFound, unlinkFound } from "./slottable";
 import { FieldSchedule } from "./fieldschedule";
@@ -170,7 +171,7 @@ function relocate(from: usize, fromLength: u32, database: u32, to: usize, toLeng
   if (database == selected && Entry.hasKey(entry, to, toLength)) return 1;
   const fresh = reshape(entry, to, toLength, Entry.expires(entry) ? Entry.expireAt(entry) : 0);
   if (fresh == 0) return REFUSED_OUT_OF_MEMORY;
-  if (!placeAsNew(database, fresh)) {
+  if (!settleKey(fresh, prepareKey(fresh) && placeAsNew(database, fresh))) {
     free(fresh);
     return REFUSED_OUT_OF_MEMORY;
   }
@@ -189,7 +190,7 @@ export function copyKey(from: usize, fromLength: u32, database: u32, to: usize, 
   if (!isCopyable(entry)) return REFUSED_NOT_COPYABLE;
   const fresh = copyOf(entry, to, toLength);
   if (fresh == 0) return REFUSED_OUT_OF_MEMORY;
-  if (placeAsNew(database, fresh)) return 1;
+  if (settleKey(fresh, prepareKey(fresh) && placeAsNew(database, fresh))) return 1;
   dispose(fresh);
   return REFUSED_OUT_OF_MEMORY;
 }

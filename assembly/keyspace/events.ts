@@ -23,6 +23,7 @@ import {
   STATE_REPLY_END,
   STATE_RESULT_LENGTH,
   STATE_RESULT_PTR,
+  TYPE_EXTENDED,
   TYPE_LIST,
   TYPE_STREAM,
   TYPE_ZSET,
@@ -33,6 +34,7 @@ import { spillEvents } from "../env";
 import { Entry } from "../table/entry";
 import { allocBuffer, resizeBuffer } from "../heap/buffers";
 import { free, sizeOf } from "../heap/heap";
+import { Extended } from "../kinds/extended";
 import { bitOfKey, hasFieldFilter, hasKeyBit, passesKeyFilter } from "./keyfilter";
 
 const INITIAL_CAPACITY: u32 = 4096;
@@ -144,6 +146,9 @@ function emitCreated(entry: usize): void {
   const type = Entry.type(entry);
   if (type == TYPE_LIST || type == TYPE_ZSET || type == TYPE_STREAM)
     Events.emit(EVENT_READY + type, Entry.key(entry), Entry.keyLength(entry));
+  if (type != TYPE_EXTENDED) return;
+  const kind = Extended.kind(Entry.value(entry));
+  if (kind.isAwaited) Events.emit(EVENT_READY + type + kind.index, Entry.key(entry), Entry.keyLength(entry));
 }
 
 /** Makes room for `size` more bytes. Returns false if out of memory. */

@@ -46,6 +46,14 @@ export class ExtendedKind {
   isCopyable: bool;
   /** See `copyRecord`. */
   copy: (record: usize, to: usize) => bool;
+  /** False if the record has no `prepareKey` method, because the value does not contain its key. */
+  containsKey: bool;
+  /** Prepares the value for another key, after RENAME or COPY. Returns false if out of memory. `settleKey` must follow. */
+  prepareKey: (record: usize, key: usize, length: u32) => bool;
+  /** Completes the change of the key, or undoes it. */
+  settleKey: (record: usize, isDone: bool) => void;
+  /** True if a client can wait for a key of this kind. Set it after the registration. */
+  isAwaited: bool;
   /** See `externalBytes`. */
   bytes: (record: usize, samples: u32) => f64;
   /** See `relocateRecord`. The value may have changed since the previous call. */
@@ -108,6 +116,12 @@ export function registerKind<T>(
   if (isDefined(changetype<T>(0).copy)) {
     kind.isCopyable = true;
     kind.copy = (record: usize, to: usize): bool => changetype<T>(record).copy(changetype<T>(to));
+  }
+  if (isDefined(changetype<T>(0).prepareKey)) {
+    kind.containsKey = true;
+    kind.prepareKey = (record: usize, key: usize, length: u32): bool =>
+      changetype<T>(record).prepareKey(key, length);
+    kind.settleKey = (record: usize, isDone: bool): void => changetype<T>(record).settleKey(isDone);
   }
   if (isDefined(changetype<T>(0).prefetch)) {
     kind.isPrefetched = true;
@@ -201,6 +215,24 @@ export function recordOf<T>(entry: usize): T {
 export function noteChange<T>(record: T): void {
   const value = changetype<usize>(record) - HEAD;
   store<u32>(value, Extended.kindIndex(value) | (nextSerial++ << 8));
+}
+
+/** Calls `prepareKey` with the entry's key, if the entry's value has that method. */
+export function prepareKey(entry: usize): bool {
+  if (!containsKey(entry)) return true;
+  const value = Entry.value(entry);
+  return Extended.kind(value).prepareKey(Extended.record(value), Entry.key(entry), Entry.keyLength(entry));
+}
+
+/** Like `prepareKey`. Returns `isDone`. */
+export function settleKey(entry: usize, isDone: bool): bool {
+  const value = Entry.value(entry);
+  if (containsKey(entry)) Extended.kind(value).settleKey(Extended.record(value), isDone);
+  return isDone;
+}
+
+function containsKey(entry: usize): bool {
+  return Entry.type(entry) == TYPE_EXTENDED && Extended.kind(Entry.value(entry)).containsKey;
 }
 
 /** Accessors for an extended value. `value` is the address of its first byte. */

@@ -28,6 +28,9 @@ export abstract class Field {
   static index: u32 = 0;
   /** When loading, the version in the module ID. */
   static version: u32 = 0;
+  /** When loading, the key of the value. The bytes are valid only during the call. */
+  static key: usize = 0;
+  static keyLength: u32 = 0;
   /** An RDB_MODULE_ constant. */
   static opcode: u32 = 0;
   static integer: u64 = 0;

@@ -33,6 +33,8 @@ export function readModulePart(state: usize, isKept: bool): bool {
   if (!readField()) return false;
   if (!isKept) return true;
   Field.version = load<u32>(state);
+  Field.key = Entry.key(builtEntry);
+  Field.keyLength = Entry.keyLength(builtEntry);
   Field.index = load<u32>(state, INDEX);
   store<u32>(state, Field.index + 1, INDEX);
   const value = Entry.value(builtEntry);

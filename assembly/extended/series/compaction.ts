@@ -1,0 +1,176 @@
+// Applies the rules of a series after its samples have changed. A rule keeps the summary of its open bucket, and
+// writes the bucket's value to the destination when a later bucket opens. A change before the last sample computes
+// the affected buckets again, from the samples that have not expired.
+//
+// A function that returns false has run out of memory (journal.ts).
+import { EVENT_MODIFIED, EVENT_TS_ADD_DEST } from "../../abi";
+import { recordOf } from "../../kinds/extended";
+import { SAMPLE_BYTES, Sample } from "./chunk";
+import { putSample, removeSamples } from "./edit";
+import { Journal } from "./journal";
+import { destinationOf, removeRule, sourceOf } from "./links";
+import { Reader } from "./reader";
+import { Samples } from "./samples";
+import { NO_BUCKET, Rule, Series } from "./series";
+import { Aggregator, Summary } from "./summary";
+
+const CLOSED_SUMMARY: usize = memory.data(offsetof<Summary>(), 8);
+const LATEST: usize = memory.data(SAMPLE_BYTES, 8);
+
+export const enum Change {
+  /** The series has a new last sample. `from` is the time of the previous one, or NO_BUCKET. */
+  Appended,
+  LastReplaced,
+  /** Samples between `from` and `to` were added, replaced or removed. */
+  Other,
+}
+
+/** Also removes the rules that have ended. */
+export function applyRules(source: Series, change: Change, from: u64, to: u64): bool {
+  for (let cell = source.rulesCell(); load<usize>(cell) != 0;) {
+    const rule = load<Rule>(cell);
+    const destination = destinationOf(source, rule, true);
+    if (destination == 0) {
+      if (!removeRule(source, cell)) return false;
+      continue;
+    }
+    if (!Journal.saveIn(rule, 0, Rule.stateBytes())) return false;
+    const samples = source.samples;
+    if (change == Change.Appended) {
+      if (!append(samples, rule, destination, from)) return false;
+    } else if (change == Change.LastReplaced && canReplaceLast(samples, rule)) {
+      copySummary(rule.summary(), rule.beforeLast());
+      addToOpenBucket(rule, samples.last());
+    } else if (!refresh(samples, rule, destination, from, to)) {
+      return false;
+    }
+    cell = rule.nextCell();
+  }
+  return true;
+}
+
+/** Returns the open bucket of the rule that writes to `destination`, or null. Valid until the next call. */
+export function latestOf(destination: Series): Sample | null {
+  const source = sourceOf(destination, false);
+  if (source == null) return null;
+  const rule = load<Rule>(source.cellOfRule(destination.head.key()));
+  if (rule.start == NO_BUCKET || !rule.summary().isUsedBy(rule.aggregator)) return null;
+  if (destination.samples.length > 0 && destination.samples.last().time >= rule.start) return null;
+  const latest = changetype<Sample>(LATEST);
+  latest.time = rule.start;
+  latest.value = rule.summary().valueOf(rule.aggregator, 0, null);
+  return latest;
+}
+
+function append(samples: Samples, rule: Rule, destination: usize, previousTime: u64): bool {
+  const sample = samples.last();
+  const summary = rule.summary();
+  const isNumber = !isNaN(sample.value);
+  const followsNaN = previousTime != summary.lastTime && !isNaN(summary.last);
+  const start = rule.buckets().startOf(sample.time);
+  if (start != rule.start) {
+    const isWritten = rule.start < start && summary.isUsedBy(rule.aggregator);
+    if (isWritten && !write(rule, summary, destination, rule.start, isNumber ? sample : null)) return false;
+    rule.isComplete = previousTime == NO_BUCKET || previousTime < start;
+    rule.start = start;
+    summary.open(start);
+  }
+  // The line from the previous number is known only now, and it begins in a closed bucket.
+  const endsGap = rule.aggregator == Aggregator.Twa && isNumber && followsNaN && summary.count == 0;
+  addToOpenBucket(rule, sample);
+  return !endsGap || refresh(samples, rule, destination, sample.time, sample.time);
+}
+
+/** True if `beforeLast` gives the same result as `refresh`. A replica that has loaded the rule lacks `beforeLast`. */
+function canReplaceLast(samples: Samples, rule: Rule): bool {
+  return rule.isComplete && rule.start >= samples.minTime() && rule.aggregator != Aggregator.Twa;
+}
+
+function addToOpenBucket(rule: Rule, sample: Sample): void {
+  copySummary(rule.beforeLast(), rule.summary());
+  rule.summary().add(sample.time, sample.value, rule.aggregator == Aggregator.Twa);
+}
+
+function copySummary(to: Summary, from: Summary): void {
+  memory.copy(changetype<usize>(to), changetype<usize>(from), offsetof<Summary>());
+}
+
+/** Computes the buckets again that depend on the samples from `from` to `to`. Only the outer two can have samples. */
+function refresh(samples: Samples, rule: Rule, destination: usize, from: u64, to: u64): bool {
+  const buckets = rule.buckets();
+  const first = buckets.startOf(from);
+  const last = buckets.startOf(to);
+  const open = samples.length == 0 ? NO_BUCKET : buckets.startOf(samples.last().time);
+  // A deletion of the last samples opens a closed bucket again.
+  const removedFrom = open == NO_BUCKET ? first : open;
+  if (removedFrom < last && !erase(destination, removedFrom, last - 1)) return false;
+  if (first + 1 < last && !erase(destination, first + 1, last - 1)) return false;
+  if (open != rule.start) reopen(samples, rule, open);
+  if (open == NO_BUCKET) return true;
+  if (!recompute(samples, rule, destination, first)) return false;
+  if (last != first && !recompute(samples, rule, destination, last)) return false;
+  if (rule.aggregator != Aggregator.Twa) return true;
+  const before = samples.numberBefore(first);
+  if (before != null && !recompute(samples, rule, destination, buckets.startOf(before.time))) return false;
+  const after = samples.from(buckets.endOf(last), true);
+  return recompute(samples, rule, destination, after == null ? open : buckets.startOf(after.time));
+}
+
+function recompute(samples: Samples, rule: Rule, destination: usize, start: u64): bool {
+  if (start == rule.start) reopen(samples, rule, start);
+  if (start >= rule.start) return true;
+  const summary = changetype<Summary>(CLOSED_SUMMARY);
+  const end = rule.buckets().endOf(start);
+  summarize(samples, rule, summary, start, end);
+  if (!summary.isUsedBy(rule.aggregator)) return erase(destination, start, start);
+  return write(
+    rule,
+    summary,
+    destination,
+    start,
+    rule.aggregator == Aggregator.Twa ? samples.from(end, true) : null,
+  );
+}
+
+function reopen(samples: Samples, rule: Rule, start: u64): void {
+  rule.start = start;
+  rule.isComplete = start != NO_BUCKET;
+  if (start == NO_BUCKET) {
+    rule.summary().open(0);
+    return rule.summary().setPrevious(null);
+  }
+  summarize(samples, rule, rule.summary(), start, samples.last().time);
+  addToOpenBucket(rule, samples.last());
+}
+
+/** Summarizes the samples from `start` up to `end`, exclusive. */
+function summarize(samples: Samples, rule: Rule, summary: Summary, start: u64, end: u64): void {
+  const isWeighted = rule.aggregator == Aggregator.Twa;
+  summary.setPrevious(isWeighted ? samples.numberBefore(start) : null);
+  summary.open(start);
+  const from = max(start, samples.minTime());
+  const reader = Reader.shared();
+  for (let index = samples.indexOf(from); index < samples.length; index++) {
+    reader.open(samples.chunk(index));
+    for (let count = reader.read(); count > 0; count = reader.read())
+      for (let i: u32 = 0; i < count; i++) {
+        const sample = reader.sample(i);
+        if (sample.time >= end) return;
+        if (sample.time >= from) summary.add(sample.time, sample.value, isWeighted);
+      }
+  }
+}
+
+function write(rule: Rule, summary: Summary, destination: usize, start: u64, next: Sample | null): bool {
+  const series = recordOf<Series>(destination);
+  if (start < series.samples.minTime()) return true;
+  const value = summary.valueOf(rule.aggregator, rule.buckets().endOf(start), next);
+  return putSample(series, start, value) && Journal.notify(EVENT_TS_ADD_DEST, destination);
+}
+
+function erase(destination: usize, from: u64, to: u64): bool {
+  const series = recordOf<Series>(destination);
+  const count = series.samples.count;
+  if (!removeSamples(series, from, to)) return false;
+  return series.samples.count == count || Journal.notify(EVENT_MODIFIED, destination);
+}
