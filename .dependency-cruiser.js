@@ -5,7 +5,7 @@ const LAYERS = {
   src: `resp engine rdb log cluster replication migration acl scripting catalog search commands sentinel io config
     bucket client proxy server admin copy monitor launch http embed cli tooling`,
   "src/server": `base connections access writes pubsub execution persistence replication migration cluster catalogs
-    search settings sentinel introspection lifecycle`,
+    search series settings sentinel introspection lifecycle`,
   "src/proxy": "routing config upstream connection sharded pinned",
   assembly: `base heap wire formats table tree quicklist entrylog kinds keyspace eviction prefetch pipeline keys
     string bitmap hyperloglog list hash set zset geo stream calls rdb extended search host debug lua`,

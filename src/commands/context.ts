@@ -23,6 +23,7 @@ import type { HotKeys } from "./hot-keys.ts";
 import type { PermissionCheck } from "./permissions.ts";
 import type { Databases, DatabaseScope } from "./databases.ts";
 import type { Scripting, Functions } from "./scripts.ts";
+import type { TimeSeries } from "./series/context.ts";
 import type { CommandTable } from "./table.ts";
 import type { PubSub, Subscriptions } from "./subscriptions.ts";
 import type { TrackingState, Tracking } from "./tracking.ts";
@@ -264,6 +265,7 @@ export interface Server {
   readonly slotMigrations: SlotMigrations;
   readonly restores: Restores;
   readonly search: Search;
+  readonly series: TimeSeries;
   /** REPLCONF SETTINGS. Undefined when cluster mode is off. */
   readonly serveSettings: ((client: Client, words: readonly string[], reply: Reply) => void) | undefined;
   readonly table: CommandTable;

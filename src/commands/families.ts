@@ -21,6 +21,7 @@ import { functionFamily } from "./scripting/function-rows.ts";
 import { scriptFamily } from "./scripting/rows.ts";
 import { searchFamily } from "./search/rows.ts";
 import { serverFamily } from "./server/rows.ts";
+import { timeSeries } from "./series/rows.ts";
 import { sets } from "./set/rows.ts";
 import { sorting } from "./sort/rows.ts";
 import { streams } from "./stream/rows.ts";
@@ -63,6 +64,7 @@ export const families: readonly Family[] = [
   countMinSketches,
   jsonDocuments,
   searchFamily,
+  timeSeries,
 ];
 
 /** The server's command table. It is built once and is immutable. */

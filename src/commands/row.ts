@@ -123,6 +123,8 @@ export interface Command {
   /** The number of arguments, including the command and subcommand names. -N means at least N. */
   readonly arity: number;
   readonly flags: readonly Flag[];
+  /** The flags that COMMAND INFO shows, where Redis declares fewer than apply. Default: `flags`. */
+  readonly shownFlags?: readonly Flag[];
   readonly keys?: readonly KeySpec[];
   /**
    * The key specs that COMMAND INFO shows, where Redis declares fewer keys than the command reads. Routing, ACL
@@ -134,6 +136,11 @@ export interface Command {
    * are not sufficient.
    */
   readonly findKeys?: KeyFinder;
+  /**
+   * Returns true if the request also uses the keys that its keys' values name: the source and the destinations of a time
+   * series. Snapshots and key-by-key migration treat those like the request's own keys.
+   */
+  readonly usesLinkedKeys?: (args: Args) => boolean;
   /** The arguments that ACL checks as channels: the first one, all of them, or all of them as patterns. */
   readonly channels?: "first" | "all" | "patterns";
   /** True if the request needs read permission for the key at index `at`, although its spec lacks `access`. */

@@ -36,6 +36,7 @@ import {
   extendedChoice,
   integer,
   list,
+  magnitude,
   memory,
   string,
   withSubstitute,
@@ -49,8 +50,10 @@ import {
   savePoints,
   slotCounts,
 } from "./lists.ts";
+import { compactionPolicy } from "./compaction-policy.ts";
 import { PEER_DIRECTIVES } from "./peer-directives.ts";
 import { validateTitleTemplate } from "./title.ts";
+import { DUPLICATE_POLICIES, MAX_CHUNK_BYTES, MIN_CHUNK_BYTES } from "../engine/series/model.ts";
 import { isIpv4, isIpv6 } from "../cluster/ip-address.ts";
 
 /** Some runtimes cannot set the process title. */
@@ -246,6 +249,15 @@ const keyspace = {
   "set-max-listpack-value": count(64, 0, LONG_MAX, { hidden: "row" }),
   "stream-node-max-bytes": row(memory(), "4096"),
   "stream-node-max-entries": count(100, 0, LONG_MAX),
+  "ts-chunk-size-bytes": row(integer(MIN_CHUNK_BYTES, MAX_CHUNK_BYTES, { multipleOf: 8 }), "4096", {
+    hidden: "row",
+  }),
+  "ts-compaction-policy": row(compactionPolicy(), "", { hidden: "row" }),
+  "ts-duplicate-policy": row(choice(...DUPLICATE_POLICIES), "block", { hidden: "row" }),
+  "ts-encoding": row(choice("compressed", "uncompressed"), "compressed", { hidden: "row" }),
+  "ts-ignore-max-time-diff": count(0, 0, LONG_MAX, { hidden: "row" }),
+  "ts-ignore-max-val-diff": row(magnitude(), "0", { hidden: "row" }),
+  "ts-retention-policy": count(0, 0, LONG_MAX, { hidden: "row" }),
   "zset-max-listpack-entries": count(128, 0, LONG_MAX, alias("zset-max-ziplist-entries")),
   "zset-max-listpack-value": row(memory(), "64", alias("zset-max-ziplist-value")),
   /** slotmesh only. */

@@ -64,6 +64,7 @@ export interface IntegerOptions {
   readonly octal?: boolean;
   /** Silently clamps valid values to this range, as Redis does for `hz`. */
   readonly clamp?: readonly [low: number, high: number];
+  readonly multipleOf?: number;
 }
 
 export function integer(
@@ -82,6 +83,8 @@ export function integer(
       }
       if (exact < min || exact > max)
         throw new ConfigError(`argument must be between ${min} and ${max} inclusive`);
+      if (exact % BigInt(options.multipleOf ?? 1) !== 0n)
+        throw new ConfigError(`argument must be a multiple of ${options.multipleOf}`);
       if (options.clamp !== undefined) {
         const value = Math.min(Math.max(Number(exact), options.clamp[0]), options.clamp[1]);
         return { value, text: String(value) };
@@ -101,6 +104,19 @@ export function fraction(cap: number): Kind<number> {
       if (!(value > 0 && value < 1))
         throw new ConfigError("argument must be a number between 0 and 1 exclusive");
       return value > cap ? { value: cap, text: String(cap) } : { value, text: word.trim() };
+    },
+    lines: ({ text }) => [text],
+  };
+}
+
+/** A finite decimal number that is not negative. */
+export function magnitude(): Kind<number> {
+  return {
+    parse(words) {
+      const word = single(words);
+      const value = /^[\d.]/.test(word) ? Number(word) : NaN;
+      if (!Number.isFinite(value)) throw new ConfigError("argument must be a number that is not negative");
+      return { value, text: String(value) };
     },
     lines: ({ text }) => [text],
   };

@@ -44,6 +44,9 @@ const MODIFIED_FROM: Readonly<Record<string, number>> = {
   renameKey: 1,
   copyKey: 1,
   rdbStore: 1,
+  seriesConfigure: 1,
+  seriesLink: 1,
+  seriesUnlink: 1,
 };
 
 /**

@@ -101,6 +101,17 @@ export const EVENT_NAMES: ReadonlyMap<number, string> = new Map([
   [abi.EVENT_JSON_ARRINSERT, "json.arrinsert"],
   [abi.EVENT_JSON_ARRPOP, "json.arrpop"],
   [abi.EVENT_JSON_ARRTRIM, "json.arrtrim"],
+  [abi.EVENT_TS_CREATE, "ts.create"],
+  [abi.EVENT_TS_ALTER, "ts.alter"],
+  [abi.EVENT_TS_ADD, "ts.add"],
+  [abi.EVENT_TS_ADD_DEST, "ts.add:dest"],
+  [abi.EVENT_TS_INCRBY, "ts.incrby"],
+  [abi.EVENT_TS_DECRBY, "ts.decrby"],
+  [abi.EVENT_TS_DEL, "ts.del"],
+  [abi.EVENT_TS_CREATERULE_SRC, "ts.createrule:src"],
+  [abi.EVENT_TS_CREATERULE_DEST, "ts.createrule:dest"],
+  [abi.EVENT_TS_DELETERULE_SRC, "ts.deleterule:src"],
+  [abi.EVENT_TS_DELETERULE_DEST, "ts.deleterule:dest"],
 ]);
 
 /** Returns true if the event means that its key was modified. */

@@ -10,6 +10,7 @@ import type { ReplicationLayer } from "./replication/layer.ts";
 import type { MigrationLayer } from "./migration/layer.ts";
 import type { ClusterLayer } from "./cluster/layer.ts";
 import type { SearchLayer } from "./search/layer.ts";
+import type { SeriesLayer } from "./series/layer.ts";
 import type { SettingsLayer } from "./settings/layer.ts";
 import type { IntrospectionLayer } from "./introspection/layer.ts";
 
@@ -23,6 +24,7 @@ interface LowerLayers {
   readonly migration: MigrationLayer;
   readonly cluster: ClusterLayer;
   readonly search: SearchLayer;
+  readonly series: SeriesLayer;
   readonly settings: SettingsLayer | undefined;
 }
 
@@ -47,6 +49,7 @@ export function createCommandServer(lower: LowerLayers, { admin }: Introspection
     hotKeys,
     restores,
     search: lower.search.search,
+    series: lower.series.series,
     serveSettings: lower.settings?.serve,
     scripting,
     transactions,

@@ -13,6 +13,7 @@ import { createReplication, type ReplicationLayer } from "./replication/layer.ts
 import { createMigration, type MigrationLayer } from "./migration/layer.ts";
 import { createCluster, type ClusterLayer } from "./cluster/layer.ts";
 import { createSearch, type SearchLayer } from "./search/layer.ts";
+import { createSeries, type SeriesLayer } from "./series/layer.ts";
 import { createSettings, type SettingsLayer } from "./settings/layer.ts";
 import type { Sentinel } from "./sentinel/sentinel.ts";
 import { createIntrospection, type IntrospectionLayer } from "./introspection/layer.ts";
@@ -32,6 +33,7 @@ export interface Layers {
   readonly migration: MigrationLayer;
   readonly cluster: ClusterLayer;
   readonly search: SearchLayer;
+  readonly series: SeriesLayer;
   readonly settings: SettingsLayer | undefined;
   readonly sentinel: Sentinel | undefined;
   readonly introspection: IntrospectionLayer;
@@ -57,11 +59,12 @@ export function createLayers(
   const migration = createMigration({ ...core, replication });
   const cluster = createCluster({ ...core, access, replication, migration });
   const search = createSearch({ ...core, replication, migration, cluster });
+  const series = createSeries({ ...core, cluster });
   const settings = createSettings({ ...core, replication, cluster });
   const sentinel = sentinelRole?.createSentinel({ base, connections, pubsub });
 
   // The two highest layers cover the whole node.
-  const lower = { ...core, access, replication, migration, cluster, search, settings, sentinel };
+  const lower = { ...core, access, replication, migration, cluster, search, series, settings, sentinel };
   const shutdown = createShutdown(lower);
   const introspection = createIntrospection(lower, shutdown);
   const lifecycle = createLifecycle(lower, introspection, shutdown);

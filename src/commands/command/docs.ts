@@ -39,7 +39,8 @@ export function writeInfo(row: Row, reply: Reply): void {
 const shownKeysOf = ({ command }: Row): readonly KeySpec[] => command.shownKeys ?? command.keys ?? [];
 
 function printedFlagsOf(row: Row): readonly string[] {
-  const flags: string[] = printedFlags.filter((flag) => row.command.flags.includes(flag));
+  const { shownFlags = row.command.flags } = row.command;
+  const flags: string[] = printedFlags.filter((flag) => shownFlags.includes(flag));
   if (isMovable(shownKeysOf(row))) flags.push("movablekeys");
   return flags;
 }

@@ -263,6 +263,7 @@ export const generic = family("generic", [
     complexity: "O(1)",
     summary: "Renames a key, overwriting any key with the new name.",
     syntax: "key newkey:key",
+    usesLinkedKeys: () => true,
     run: rename,
   },
   {
@@ -275,6 +276,7 @@ export const generic = family("generic", [
     summary: "Renames a key unless the new name is in use.",
     syntax: "key newkey:key",
     history: [["3.2.0", "Renaming a key to its own name is not an error."]],
+    usesLinkedKeys: () => true,
     run: renamenx,
   },
   {

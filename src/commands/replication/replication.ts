@@ -40,6 +40,8 @@ const VERSION = /^(\d{1,3})\.\d{1,3}\.\d{1,3}$/;
 
 export function replconf(ctx: Context, args: Args, reply: Reply): void {
   if (args.count > 3 && args.is(1, "SEARCH")) return serveSearch(ctx, args, reply);
+  if (args.count > 3 && args.is(1, "SERIES"))
+    return ctx.server.series.serve(ctx.client, wordsOf(args, "REPLCONF", 1).slice(1), reply);
   if (args.count > 3 && args.is(1, "SETTINGS") && ctx.server.serveSettings !== undefined) {
     for (let i = 4; i < args.count; i++) ctx.redact(i);
     return ctx.server.serveSettings(ctx.client, wordsOf(args, "REPLCONF", 1).slice(1), reply);

@@ -160,7 +160,7 @@ export function parseWeight(bytes: string): number | undefined {
 }
 
 /** Parses a weight as Redis 8 does: like a ZADD score, without surrounding bytes, and possibly subnormal. */
-function parseScore(text: string): number | undefined {
+export function parseScore(text: string): number | undefined {
   if (!DECIMAL.test(text)) return text.includes("\0") ? undefined : parseOther(text);
   const value = Number(text);
   const isZero = !/[1-9]/.test(text.replace(/e.*$/i, ""));

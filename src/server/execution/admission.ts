@@ -184,9 +184,14 @@ export class Admission {
 
   /** Called immediately before a request runs, if any of its PRE_RUN_GATES is closed. */
   beforeRun(closed: number, id: number, client: ClientConnection): void {
-    // Other requests have already waited for the snapshot.
-    if ((closed & NEEDS_SNAPSHOT) !== 0 && (client.isMaster || client.isInScript))
-      this.snapshots.beforeWrite(id);
+    // Other requests have already waited for the snapshot. A transaction may have changed the links of a key since.
+    if ((closed & NEEDS_SNAPSHOT) !== 0)
+      if (
+        client.isMaster ||
+        client.isInScript ||
+        (client.isExecuting && this.parts.router.usesLinkedKeys(id))
+      )
+        this.snapshots.beforeWrite(id);
     if ((closed & NEEDS_PREPARATION) !== 0) this.parts.preparations.beforeRun(id, client);
     if ((closed & NEEDS_TRACKING) !== 0) this.parts.tracking.enforceKeyLimit();
     if ((closed & NEEDS_ACKS & client.closedGates) !== 0) this.parts.clients.requireAcksFor(client);

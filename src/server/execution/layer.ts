@@ -321,7 +321,7 @@ function createChecks(
     transactions,
   });
 
-  links.declare(router, "authority");
+  links.declare(router, "authority", "linkedKeys");
   links.declare(admission, "snapshots", "redirects", "keysInFlight", "address", "settings", "subscribers");
   links.declare(preparations, "slotFlushes");
   return { router, transactions, restores, preparations, faults, admission };

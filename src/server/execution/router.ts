@@ -44,6 +44,12 @@ export interface SlotAuthority {
 /** Receives a key or a shard channel, and the id of the command that names it. */
 type KeyVisitor = (key: Slice, id: number) => void;
 
+/** Finds the keys that the value of a key names (`Command.usesLinkedKeys`). */
+interface LinkedKeys {
+  /** @param mayCreate true to include the keys that would be created together with a missing key */
+  eachLinkedKey(key: Slice, mayCreate: boolean, visit: (key: Slice) => void): void;
+}
+
 /** A request or a whole transaction. `slot` is the slot of its first key. */
 export interface SlotRequest {
   readonly slot: number;
@@ -60,6 +66,8 @@ export interface SlotRequest {
 }
 
 export class Router {
+  /** Upward link. */
+  linkedKeys!: LinkedKeys;
   readonly hasKeys: Uint8Array;
   readonly #onlyKey: Uint8Array;
   /** By command id: 1 if the command uses the selected database. A shard channel is in no database. */
@@ -118,14 +126,10 @@ export class Router {
 
   /** Returns a router that later changes of the cluster's state do not affect. */
   snapshot(): Router {
-    return new Router(
-      this.table,
-      this.requests,
-      this.args,
-      this.declared,
-      this.pinned,
-      this.authority?.snapshot(),
-    );
+    const { table, requests, args, declared, pinned, authority } = this;
+    const router = new Router(table, requests, args, declared, pinned, authority?.snapshot());
+    router.linkedKeys = this.linkedKeys;
+    return router;
   }
 
   /**
@@ -150,7 +154,7 @@ export class Router {
     const { authority } = this;
     if (authority === undefined || authority.serveHere[slot] === 1 || client.isMaster) return undefined;
     const isAsking = client.asking || (this.table.flags[id]! & flagBit.asking) !== 0;
-    if (isAsking && authority.servesAsking(slot)) return undefined;
+    if (isAsking && authority.servesAsking(slot) && !this.usesLinkedKeys(id)) return undefined;
     return authority.refusal(this.#request(slot, false, id), client);
   }
 
@@ -255,7 +259,7 @@ export class Router {
     const { runs, rewritesKey } = this.table.rows[id]!.command;
     const mayWrite =
       (this.table.flags[id]! & flagBit.write) !== 0 || runs !== undefined || rewritesKey === true;
-    if (mayWrite && !this.eachKey(id, visit)) visit(undefined);
+    if (mayWrite && !this.eachKey(id, visit, true)) visit(undefined);
   }
 
   /** Visits the current request, or else loads each request of `transaction` into the argv table in turn. */
@@ -270,11 +274,23 @@ export class Router {
     );
   }
 
-  /** Visits each key of the current request. Returns false if it has none. */
-  eachKey(id: number, visit: KeyVisitor): boolean {
+  usesLinkedKeys(id: number): boolean {
+    return this.table.rows[id]!.command.usesLinkedKeys?.(this.args) === true;
+  }
+
+  /**
+   * Visits each key of the current request, and the keys that are linked to them. Returns false if it has none.
+   * @param mayCreate see `LinkedKeys`
+   */
+  eachKey(id: number, visit: KeyVisitor, mayCreate = false): boolean {
     const { args, table } = this;
     if (this.hasKeys[id] === 0 || !findKeys(table, id, args, this.#keyPositions)) return false;
-    for (let n = 0; n < this.#keyPositions.count; n++) visit(args.at(this.#keyPositions.position(n)), id);
+    const visitLinked = this.usesLinkedKeys(id) ? (key: Slice): void => visit(key, id) : undefined;
+    for (let n = 0; n < this.#keyPositions.count; n++) {
+      const key = args.at(this.#keyPositions.position(n));
+      visit(key, id);
+      if (visitLinked !== undefined) this.linkedKeys.eachLinkedKey(key, mayCreate, visitLinked);
+    }
     return this.#keyPositions.count > 0;
   }
 

@@ -11,6 +11,7 @@ import type { ReplicationLayer } from "../replication/layer.ts";
 import type { MigrationLayer } from "../migration/layer.ts";
 import type { ClusterLayer } from "../cluster/layer.ts";
 import type { SearchLayer } from "../search/layer.ts";
+import type { SeriesLayer } from "../series/layer.ts";
 import type { SettingsLayer } from "../settings/layer.ts";
 import type { Sentinel } from "../sentinel/sentinel.ts";
 import type { IntrospectionLayer } from "../introspection/layer.ts";
@@ -31,6 +32,7 @@ interface LowerLayers {
   readonly migration: MigrationLayer;
   readonly cluster: ClusterLayer;
   readonly search: SearchLayer;
+  readonly series: SeriesLayer;
   readonly settings: SettingsLayer | undefined;
   readonly sentinel: Sentinel | undefined;
 }
@@ -165,7 +167,7 @@ function scheduleTasks(lower: LowerLayers): void {
 
   cron.addPeriodic(eviction, { tick: () => clients.checks.run(memory.steadyMs) }, tracking);
   cron.addPeriodic(expiry, fileCheck, persistence, aof, idleMemory, defrag, tls, search, blocking);
-  if (clusterSearch !== undefined) cron.addPeriodic(clusterSearch);
+  if (clusterSearch !== undefined) cron.addPeriodic(clusterSearch, lower.series);
   if (lower.settings !== undefined) cron.addPeriodic(lower.settings.hold);
   cron.addBackground(lazyFree(keys), expiry, eviction, slotDeletions, disownedKeys);
   cron.addBackground(importInvalidations, importStaging, slotStats, defrag, idleMemory, indexes, deletions);
@@ -207,6 +209,7 @@ function stopAll(lower: LowerLayers, metrics: MetricsPort, shutdown: Shutdown): 
   migration.stop();
   slotMigrations.stop();
   lower.search.clusterSearch?.stop();
+  lower.series.stop();
   lower.settings?.stop();
   // A replica applies its master's stream until it stops, so its position is not final any earlier.
   const position = isCleanShutdown ? replication.position.forAof() : undefined;

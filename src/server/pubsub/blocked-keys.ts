@@ -26,6 +26,7 @@ import type { Keys } from "../../engine/keys.ts";
 import type { EngineEvent, Memory } from "../../engine/memory.ts";
 import { every, isKeyTimeFake, monotonicUs, type Timer } from "../../io/clock.ts";
 import type { ReplyError } from "../../resp/errors.ts";
+import type { Reply } from "../../resp/reply.ts";
 import { byteText } from "../../resp/byte-text.ts";
 import type { NodeAccessControl } from "../access/access-control.ts";
 import {
@@ -110,7 +111,7 @@ export class BlockedKeys implements Blocking {
   /** Ready keys whose clients must write a key that is locked. See `#mayWrite`. */
   #postponed = new Set<BlockingKey>();
   /** Number of blocked clients by value type. */
-  readonly #count = new Uint32Array(TYPE_STREAM + 1);
+  readonly #count = new Uint32Array(EVENT_STREAM_REMOVED - EVENT_READY);
   /** The clients whose condition depends on time. */
   readonly #polled = new Set<BlockedClient>();
   #pollTimer: Timer | undefined;
@@ -156,7 +157,7 @@ export class BlockedKeys implements Blocking {
     this.parts.blockedClients.block(connection, timeoutMs, {
       on: "keys",
       timeoutAtMs: timeoutMs > 0 ? this.parts.memory.nowMs + timeoutMs : Infinity,
-      timedOut: (reply) => reply.nullArray(),
+      timedOut: (reply) => this.#timeOut(blocked, reply),
       ended: () => this.#remove(blocked),
     });
   }
@@ -240,6 +241,19 @@ export class BlockedKeys implements Blocking {
     this.#poll();
     frame.serveBlocked();
     blockedClients.timeOutAt(memory.nowMs);
+  }
+
+  /** CLIENT UNBLOCK calls this during a request, which keeps its database. */
+  #timeOut({ database, want }: BlockedClient, reply: Reply): void {
+    if (want.timedOut === undefined) return reply.nullArray();
+    const { memory } = this.parts;
+    const selected = memory.database;
+    memory.database = database;
+    try {
+      want.timedOut(reply);
+    } finally {
+      memory.database = selected;
+    }
   }
 
   #poll(): void {
