@@ -169,7 +169,7 @@ export class SelectingSink implements KeySink {
     this.omissions.add("separatedRules", qualifiedName({ ...source, key: destination }));
     if (this.omissions.counts.separatedRules! > MAX_NAMED_RULES) return;
     const cause = isSelected
-      ? "the keys are in different slots of the target. Give both keys the same hash tag, or use a pinned database"
+      ? "the keys are in different slots of the target. The series refuses samples until TS.DELETERULE removes the rule. To keep the rule, use one hash tag or a pinned database"
       : "its destination is not selected";
     this.warning(
       `The compaction rule from ${keyText(key)} to ${keyText(destination)} is lost, because ${cause}.`,

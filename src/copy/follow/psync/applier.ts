@@ -31,6 +31,10 @@ interface Sent {
   reply?: ReplyValue;
 }
 
+/** TS.MADD reports the failure of a sample inside its reply. */
+const hasError = (reply: ReplyValue | undefined): boolean =>
+  reply instanceof ReplyError || (Array.isArray(reply) && reply.some((item) => item instanceof ReplyError));
+
 export class Applier {
   readonly diverged = new DivergedKeys();
   /** Counts the changes, except the source's deletions of keys and fields that have expired. */
@@ -59,7 +63,7 @@ export class Applier {
         this.diverged.has(database, key, offset) ||
         (effect === "transfer" ? expiries.mayExpire(key) : mayHaveExpired(key));
       // A removal has the right result even if the target has expired a part of its input.
-      if (reply instanceof ReplyError || (effect !== "removal" && inputs.some(isDoubtful)))
+      if (hasError(reply) || (effect !== "removal" && inputs.some(isDoubtful)))
         this.#markStale(replay, offset);
       for (const atMs of replay.expiries) for (const key of outputs) expiries.add(key, atMs);
       // A target whose clock is behind still has the key or field that the source has expired.
