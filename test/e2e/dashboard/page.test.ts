@@ -166,6 +166,56 @@ describe.skipIf(!hasChromium)("the dashboard page (needs chromium on PATH, or SL
     }).toEqual({ value: "first\nsecond", isNameShort: true, areTabsOnOneLine: true, width: 375 });
   });
 
+  test("a time series has a plot and its settings, and a sketch has its INFO", async () => {
+    const cluster = await openCluster({ masters: 1, replicas: 0 });
+    const run = (request: string): Promise<unknown> =>
+      cluster.command(...(request.split(" ") as [string, ...string[]]));
+    const wave = Array.from({ length: 3990 }, (_, i) => `{t}raw ${1e12 + i * 1000} ${Math.sin(i / 300)}`);
+    await cluster.command("TS.CREATE", "{t}raw", "RETENTION", 86_400_000, "LABELS", "note", "<img src=x>");
+    await run("TS.CREATE {t}avg");
+    await run("TS.CREATERULE {t}raw {t}avg AGGREGATION avg 60000");
+    await run(`TS.MADD ${wave.join(" ")}`);
+    await run("TS.CREATE extremes");
+    await run("TS.MADD extremes 0 -1.7e308 extremes 5 nan extremes 9223372036854775807 1.7e308");
+    for (const request of ["TS.ADD one 7 2.5", "TS.ADD nan 1 nan", "TS.CREATE empty"]) await run(request);
+    for (const request of [
+      "CF.ADD cf a",
+      "CMS.INITBYDIM cms 9 2",
+      "TOPK.RESERVE topk 3",
+      "TDIGEST.CREATE td",
+    ])
+      await run(request);
+    await openView("Keys");
+    const card = region("Look up a key");
+    const lookUp = async (key: string, ...texts: string[]): Promise<void> => {
+      await page.getByLabel("Key name").fill(key);
+      for (const text of texts) await see(text, card);
+    };
+    const untilDrawn = (): Promise<unknown> =>
+      eventually(() =>
+        page.evaluate(`{
+          const canvas = document.querySelector("[aria-label='Values over time'] canvas");
+          const pixels = canvas?.getContext("2d").getImageData(0, 0, canvas.width, canvas.height).data ?? [];
+          pixels.some((red, i) => i % 4 === 0 && Math.abs(red - pixels[i + 2]) > 80 && pixels[i + 3] > 200);
+        }`),
+      );
+    await lookUp("{t}raw", "3,990 samples", "Averages per 9,998 ms", "86,400,000 ms", "note=<img src=x>");
+    await see("avg per 60,000 ms into {t}avg", card);
+    await untilDrawn();
+    await lookUp("{t}avg", "67 samples", "{t}raw");
+    await lookUp("one", "1 sample", "2.5");
+    await untilDrawn();
+    await lookUp("extremes", "3 samples", "1.7e+308");
+    await untilDrawn();
+    await lookUp("nan", "1 sample");
+    await lookUp("empty", "0 samples");
+    await lookUp("cf", "MBbloomCF", "1 item", "Bucket size");
+    await lookUp("cms", "CMSk-TYPE", "width");
+    await lookUp("topk", "TopK-TYPE", "decay");
+    await lookUp("td", "TDIS-TYPE", "Compression");
+    expect(await page.locator("main img, main canvas:visible").count()).toBe(0);
+  });
+
   test("hot keys are ranked by requests by default", async () => {
     const { ports } = await openCluster({ masters: 1, replicas: 0 });
     const client = await Client.open(ports[0]!);

@@ -35,6 +35,7 @@ import { events } from "./workloads/events.ts";
 import { flows } from "./workloads/flows.ts";
 import { http } from "./workloads/http.ts";
 import { messages } from "./workloads/messages.ts";
+import { metrics } from "./workloads/metrics.ts";
 import { products } from "./workloads/products.ts";
 import { plainQueue, queue } from "./workloads/queue.ts";
 
@@ -43,6 +44,7 @@ const WORKLOADS: readonly WorkloadKind[] = [
   ...[plainQueue, flows, messages, products].map(onPinnedDatabase),
   cache,
   documents,
+  metrics,
   events,
   http,
 ];

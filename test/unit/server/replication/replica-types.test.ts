@@ -1,4 +1,4 @@
-// Tests what a master logs and refuses for replicas that may lack JSON documents and Bloom filters, and what a
+// Tests what a master logs and refuses for replicas that may lack the types of modules, and what a
 // replica does with such a write that it cannot apply.
 import { expect, spyOn, test } from "bun:test";
 import { readFileSync } from "node:fs";
@@ -64,6 +64,24 @@ test("a full sync names each unconfirmed replica once per type, also if it recon
   await attach(node, SLOTMESH, 7002);
   expect(new Peer(node).ask("INFO", "replication")).toContain(
     "module_types_in_use:ReJSON-RL\r\nmodule_types_unconfirmed_replicas:127.0.0.1:7001\r\n",
+  );
+});
+
+test("a replica that announces only JSON and Bloom filters is in doubt for the newer types", async () => {
+  const node = masterAfter("JSON.SET doc $ 1");
+  await attach(node, `${EARLIER_SLOTMESH} capa slotmesh-json-bloom`);
+  await attach(node, SLOTMESH, 7002);
+  const { master } = node.replication;
+  const doubts = (): boolean[] => master.replicas.map((link) => master.types.mayLack(link));
+  master.tick();
+  expect([warningsOf(node), doubts()]).toEqual([[], [false, false]]);
+  run(node, "TS.ADD series 1 1", "CMS.INITBYDIM sketch 10 2");
+  master.tick();
+  expect(doubts()).toEqual([true, false]);
+  expect(warningsOf(node)).toEqual(
+    ["time series (TSDB-TYPE)", "count-min sketches (CMSk-TYPE)"].map(
+      (types) => `Replica 127.0.0.1:7001 runs an earlier release of slotmesh, which cannot store ${types}`,
+    ),
   );
 });
 

@@ -1,0 +1,224 @@
+// Time series, their compaction rules and the sketches in backup, restore, import and verify.
+import { beforeEach, describe, expect, test } from "bun:test";
+import { join } from "node:path";
+import { Selection } from "../../../src/copy/selection.ts";
+import type { VerifyReport } from "../../../src/copy/verify/report.ts";
+import { verify } from "../../../src/copy/verify/verify.ts";
+import { fileScope } from "../../support/cleanup.ts";
+import { takeBackup } from "../../support/copy/backups.ts";
+import { startDeployment, type TestDeployment } from "../../support/copy/deployments.ts";
+import { Following, runImport } from "../../support/copy/imports.ts";
+import { RecordingUi } from "../../support/copy/operator-ui.ts";
+import { restoreFile, saveRdb } from "../../support/copy/rdb-files.ts";
+import type { Plain } from "../../support/resp.ts";
+import { tempDir } from "../../support/temp.ts";
+import { hasReferenceServer } from "../../support/tools.ts";
+
+const scope = fileScope();
+const [source, cluster] = await Promise.all([startDeployment(scope), startDeployment(scope, { masters: 2 })]);
+const METHODS = ["psync", "scan"] as const;
+
+const numbers = (from: number, to: number): number[] => Array.from({ length: to - from }, (_, i) => from + i);
+const samples = (key: string, from: number, to: number): string =>
+  numbers(from, to)
+    .map((at) => `${key} ${at} ${Math.sin(at)}`)
+    .join(" ");
+
+const WRITES = [
+  "TS.CREATE {t}raw CHUNK_SIZE 128 DUPLICATE_POLICY LAST LABELS room kitchen floor 1",
+  "TS.CREATE {t}avg ENCODING UNCOMPRESSED",
+  "TS.CREATE {t}max RETENTION 100000",
+  "TS.CREATE other",
+  "TS.CREATERULE {t}raw {t}avg AGGREGATION avg 10",
+  "TS.CREATERULE {t}raw {t}max AGGREGATION max 25 3",
+  `TS.MADD ${samples("{t}raw", 1, 206)} other 5 nan`,
+  "CF.RESERVE cuckoo 8 EXPANSION 2",
+  `CF.INSERT cuckoo ITEMS ${numbers(0, 60).join(" ")}`,
+  "CF.DEL cuckoo 3",
+  "CF.RESERVE empty-cuckoo 100",
+  "CMS.INITBYDIM counts 100 4",
+  "CMS.INCRBY counts a 3 b 5",
+  "TOPK.RESERVE top 3 50 4 0.9",
+  "TOPK.INCRBY top a 9 b 4 c 7 d 1",
+  "TDIGEST.CREATE digest",
+  `TDIGEST.ADD digest ${numbers(0, 900).join(" ")}`,
+];
+/** Each write changes one key, and closes no bucket. */
+const UPDATES = [
+  "TS.ADD {t}raw 206 1",
+  "TS.ALTER other LABELS room hall",
+  "CF.ADD cuckoo later",
+  "CMS.INCRBY counts a 1",
+  "TOPK.INCRBY top d 20",
+  "TDIGEST.ADD digest 5000",
+];
+const SERIES = ["{t}raw", "{t}avg", "{t}max", "other"];
+const CUCKOO_READS = [
+  "CF.INFO cuckoo",
+  "CF.INFO empty-cuckoo",
+  `CF.MEXISTS cuckoo ${numbers(0, 99).join(" ")}`,
+];
+const READS = [
+  ...SERIES.flatMap((key) => [`TS.INFO ${key}`, `TS.RANGE ${key} - + LATEST`]),
+  ...CUCKOO_READS,
+  "CMS.QUERY counts a b c",
+  "TOPK.LIST top WITHCOUNT",
+  "TDIGEST.QUANTILE digest 0 0.3 0.99 1",
+];
+
+/** The memory and the chunks of a series depend on its history. */
+const withoutSizes = (reply: Plain): Plain =>
+  Array.isArray(reply) ? reply.filter((_, i) => !/^(memoryUsage|chunkCount)$/.test(reply[i - 1])) : reply;
+
+async function run({ client }: TestDeployment, requests: readonly string[]): Promise<Plain[]> {
+  const replies: Plain[] = [];
+  for (const request of requests) replies.push(withoutSizes(await client.must(...request.split(" "))));
+  return replies;
+}
+
+function compare(path?: string): Promise<VerifyReport> {
+  const first = path === undefined ? { server: source.target } : { path };
+  return verify(first, { server: cluster.target }, { selection: new Selection() }, new RecordingUi());
+}
+
+/** Also closes the open buckets on both sides, which shows that the rules still work. */
+async function expectCopied(): Promise<void> {
+  expect(await compare()).toMatchObject({ ok: true, differences: [] });
+  const requests = ["TS.ADD {t}raw 1000 1", ...READS];
+  expect(await run(cluster, requests)).toEqual(await run(source, requests));
+}
+
+beforeEach(async () => {
+  await Promise.all([source, cluster].map((each) => each.empty()));
+  await run(source, WRITES);
+});
+
+test("a backup restores every type, also over an earlier restore", async () => {
+  const directory = join(tempDir(scope), "backup");
+  await takeBackup(source.target, directory);
+  expect(await restoreFile(directory, cluster)).toMatchObject({ ok: true, warnings: [] });
+  await run(cluster, UPDATES);
+  expect(await compare(directory)).toMatchObject({ ok: false, differingKeys: UPDATES.length });
+  await restoreFile(directory, cluster, { replaces: true });
+  await expectCopied();
+});
+
+test("verify ignores the chunks of a series, but not a missing rule", async () => {
+  await runImport(source, cluster);
+  await run(source, ["TS.CREATE late CHUNK_SIZE 64", `TS.MADD ${samples("late", 0, 100)}`]);
+  await run(cluster, [
+    "TS.CREATE late CHUNK_SIZE 64",
+    `TS.MADD ${samples("late", 37, 100)} ${samples("late", 0, 37)}`,
+  ]);
+  expect(await compare()).toMatchObject({ ok: true });
+  await run(cluster, ["TS.DELETERULE {t}raw {t}max"]);
+  expect(await compare()).toMatchObject({ ok: false });
+});
+
+test("verify accepts the open bucket of every aggregator after a copy", async () => {
+  const aggregators = "min sum count first last range std.p std.s var.p var.s twa countnan countall".split(
+    " ",
+  );
+  for (const name of aggregators)
+    await run(source, [`TS.CREATE {t}${name}`, `TS.CREATERULE {t}raw {t}${name} AGGREGATION ${name} 50`]);
+  await run(source, [`TS.MADD ${samples("{t}raw", 206, 290)}`]);
+  expect(await runImport(source, cluster)).toMatchObject({ ok: true, warnings: [] });
+  expect(await compare()).toMatchObject({ ok: true, differences: [] });
+});
+
+test.each([...METHODS])("import with %s copies every type and follows its writes", async (method) => {
+  const following = new Following(source, cluster, { method });
+  await following.copied();
+  await run(source, UPDATES);
+  // The keys of these requests are in different slots of the target.
+  await run(source, [
+    `TS.MADD ${samples("{t}raw", 207, 240)} other 6 1`,
+    "CMS.INITBYDIM sum 100 4",
+    "CMS.MERGE sum 1 counts",
+  ]);
+  // A RESTORE makes the import copy the series again, and skip the writes that close these buckets.
+  const writer = await source.masters[0]!.connect();
+  await writer.mustAll([
+    ["MULTI"],
+    ["EVAL", "redis.call('RESTORE', KEYS[1], 0, redis.call('DUMP', KEYS[1]), 'REPLACE')", 1, "{t}raw"],
+    ...numbers(240, 300).map((at) => ["TS.ADD", "{t}raw", at, at]),
+    ["EXEC"],
+  ]);
+  await following.finish();
+  await expectCopied();
+});
+
+describe("a rule that cannot work on the target", () => {
+  const WARNING = "The compaction rule from other to daily is lost, because ";
+  const SEPARATED = {
+    skipped: { separatedRules: 1 },
+    warnings: [expect.stringContaining(`${WARNING}the keys are in different slots`)],
+  };
+  const RULE = ["TS.CREATE daily", "TS.CREATERULE other daily AGGREGATION sum 10"];
+
+  test("is reported by restore, and the keys arrive", async () => {
+    await run(source, RULE);
+    expect(await restoreFile(await saveRdb(scope, source), cluster)).toMatchObject(SEPARATED);
+    await expect(run(cluster, ["TS.ADD other 20 1"])).rejects.toThrow("TS.DELETERULE");
+    await run(cluster, ["TS.DELETERULE other daily", "TS.ADD other 20 1", "TS.ADD other 40 1"]);
+    expect(await run(cluster, ["TS.RANGE daily - +"])).toEqual([[]]);
+  });
+
+  test.each([...METHODS])("is reported by import with %s", async (method) => {
+    await run(source, RULE);
+    expect(await runImport(source, cluster, { method })).toMatchObject(SEPARATED);
+  });
+
+  test("is reported if it is created during an import", async () => {
+    const following = new Following(source, cluster);
+    await following.copied();
+    await run(source, RULE);
+    await following.finish();
+    expect(await following.report).toMatchObject(SEPARATED);
+  });
+
+  test("does not keep later samples from a following import", async () => {
+    await run(source, RULE);
+    const following = new Following(source, cluster);
+    await following.copied();
+    await run(source, ["TS.MADD other 20 1 other 40 2"]);
+    await following.finish();
+    const reads = ["TS.RANGE other - +", "TS.RANGE daily - +"];
+    expect(await run(cluster, reads)).toEqual(await run(source, reads));
+  });
+
+  test("is reported if its destination is not selected", async () => {
+    await run(source, RULE);
+    const selection = new Selection({ match: Buffer.from("other") });
+    expect((await runImport(source, cluster, { selection })).warnings).toEqual([
+      `${WARNING}its destination is not selected.`,
+    ]);
+  });
+});
+
+test("without DUMP, cuckoo filters arrive, and the other types can be skipped", async () => {
+  const login = await source.addUser("reader", "~* +@all -dump -psync -sync");
+  const options = { source: { ...source.target, ...login }, method: "scan" } as const;
+  await expect(runImport(source, cluster, options)).rejects.toThrow("without a readable DUMP payload");
+  await cluster.empty();
+  const selection = new Selection({ skipsUnsupported: true });
+  expect(await runImport(source, cluster, { ...options, selection })).toMatchObject({
+    keys: 2,
+    unsupportedKeys: { "a time series without a readable DUMP payload": SERIES.length },
+  });
+  expect(await run(cluster, CUCKOO_READS)).toEqual(await run(source, CUCKOO_READS));
+});
+
+test.skipIf(!hasReferenceServer())("a target without the types gets none of them", async () => {
+  const redis = await startDeployment(scope, { product: "redis-7.0" });
+  const path = await saveRdb(scope, source);
+  await expect(restoreFile(path, redis)).rejects.toThrow(`which ${redis.address} does not support`);
+  expect(await redis.keyCount()).toBe(0);
+  expect((await restoreFile(path, redis, { skipsUnsupported: true })).unsupportedKeys).toEqual({
+    "a time series (type TSDB-TYPE)": 4,
+    "a cuckoo filter (type MBbloomCF)": 2,
+    "a count-min sketch (type CMSk-TYPE)": 1,
+    "a top-k sketch (type TopK-TYPE)": 1,
+    "a t-digest (type TDIS-TYPE)": 1,
+  });
+});
