@@ -90,7 +90,7 @@ function prepareSignatures(matchers: usize, end: usize): u32 {
   return list.valueCount;
 }
 
-@inline function hasAnySignature(signature: v128, count: u32): bool {
+function hasAnySignature(signature: v128, count: u32): bool {
   for (let i: u32 = 0; i < count; i++)
     if (!v128.any_true(v128.andnot(v128.load(SIGNATURES + (i << 4)), signature))) return true;
   return false;

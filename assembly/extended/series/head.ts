@@ -120,7 +120,7 @@ export class Head {
 
 let places: usize = 0;
 
-@inline function placeAt(index: u32): usize {
+function placeAt(index: u32): usize {
   return places + index * PLACE_BYTES;
 }
 

@@ -107,10 +107,10 @@ export class Reader {
 const SHARED: usize = memory.data(READER_BYTES, 8);
 
 /** Returns at least 57 bits. */
-@inline function wordAt(data: usize, bit: u32): u64 {
+function wordAt(data: usize, bit: u32): u64 {
   return load<u64>(data + (bit >> 3)) >> (bit & 7);
 }
 
-@inline function longAt(data: usize, bit: u32): u64 {
+function longAt(data: usize, bit: u32): u64 {
   return wordAt(data, bit) | (((<u64>load<u8>(data + (bit >> 3), 8)) << 1) << (63 - (bit & 7)));
 }
