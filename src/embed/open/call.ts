@@ -49,7 +49,7 @@ export function makeRepeatable(
 /** WAIT and WAITAOF need the shared connection, because they refer to its earlier writes. */
 function needsOwnConnection({ command, fullName }: Row, args: Args): boolean {
   if (fullName === "waitbucket") return true;
-  if (!fullName.startsWith("xread"))
+  if (!fullName.startsWith("xread") && fullName !== "ts.read")
     return command.flags.includes("blocking") && !fullName.startsWith("wait");
   return Array.from({ length: args.count }).some((_, i) => args.is(i, "BLOCK"));
 }

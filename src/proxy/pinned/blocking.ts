@@ -1,8 +1,10 @@
 // Blocking commands on a pinned database, and CLIENT UNBLOCK. A redirected command continues on the new owner.
 import type { UnblockReason } from "../../commands/connection/clients.ts";
+import { NO_SUCH_SERIES } from "../../commands/series/words.ts";
 import type { Row } from "../../commands/table.ts";
 import type { Args } from "../../engine/args.ts";
 import { monotonicMs, pause } from "../../io/clock.ts";
+import { byteText } from "../../resp/byte-text.ts";
 import { encodeRequest, type Part } from "../../resp/encode.ts";
 import { ReplyError, ROLE_CHANGED } from "../../resp/errors.ts";
 import { readReply } from "../../resp/reply-reader.ts";
@@ -33,6 +35,10 @@ const STREAM_READS = new Set(["xread", "xreadgroup"]);
 
 /** The position and unit of the timeout, and for a stream command the position of the first key. */
 function layoutOf({ fullName }: Row, args: Args): { at: number; unitMs: number; streamsAt?: number } {
+  if (fullName === "ts.read") {
+    const optionAt = [3, 5].find((index) => args.is(index, "BLOCK") && index + 1 < args.count);
+    return { at: optionAt === undefined ? 0 : optionAt + 1, unitMs: 1 };
+  }
   if (!STREAM_READS.has(fullName)) {
     const at = TIMEOUT_FIRST.has(fullName) ? 1 : args.count - 1;
     return { at, unitMs: WAITS.has(fullName) ? 1 : 1000 };
@@ -45,6 +51,29 @@ function layoutOf({ fullName }: Row, args: Args): { at: number; unitMs: number; 
   return { at, unitMs: 1, streamsAt: i + 1 };
 }
 
+/** An argument such as `$`, which means the end of a stream or a series when the request first blocked. */
+interface RelativeCursor {
+  /** The request that reads that end. */
+  readonly probe: Uint8Array;
+  /** Returns the absolute form of the argument, unless the node has rejected the probe. */
+  resolve(reply: Uint8Array): string | undefined;
+  value?: string | undefined;
+}
+
+const endOfStream = (key: Uint8Array): RelativeCursor => ({
+  probe: encodeRequest(["XREVRANGE", key, "+", "-", "COUNT", 1]),
+  resolve: (reply) => (isError(reply) ? undefined : ((readReply(reply) as string[][])[0]?.[0] ?? "0-0")),
+});
+
+const endOfSeries = (key: Uint8Array, offset: bigint): RelativeCursor => ({
+  probe: encodeRequest(["TS.GET", key]),
+  resolve(reply) {
+    if (isError(reply)) return errorText(reply) === NO_SUCH_SERIES.message ? "0" : undefined;
+    const time = /:(\d+)/.exec(byteText(reply))?.[1]; // a number would round a large time
+    return time === undefined ? "0" : String(BigInt(time) + offset);
+  },
+});
+
 class BlockingRequest extends PinnedRequest {
   override needsOwnLink = true;
   /** The reply to CLIENT ID on the connection of the current attempt. */
@@ -52,8 +81,8 @@ class BlockingRequest extends PinnedRequest {
   readonly #startedAtMs = monotonicMs();
   #sentAtMs: number | undefined;
   readonly #layout: ReturnType<typeof layoutOf>;
-  /** By the position of a `$` argument: the stream's key, and its last ID when the request first blocked. */
-  readonly #streams = new Map<number, { readonly key: Uint8Array; lastId?: string }>();
+  /** By the position of an argument. */
+  readonly #cursors = new Map<number, RelativeCursor>();
 
   constructor(
     private readonly session: PinnedSession,
@@ -66,7 +95,9 @@ class BlockingRequest extends PinnedRequest {
     const { streamsAt = args.count } = (this.#layout = layoutOf(row, args));
     const count = access === "read" ? (args.count - streamsAt) >> 1 : 0;
     for (let i = streamsAt; i < streamsAt + count; i++)
-      if (args.equals(i + count, "$")) this.#streams.set(i + count, { key: args.bytes(i) });
+      if (args.equals(i + count, "$")) this.#cursors.set(i + count, endOfStream(args.bytes(i)));
+    if (row.fullName === "ts.read" && (args.equals(2, "$") || args.equals(2, "+")))
+      this.#cursors.set(2, endOfSeries(args.bytes(1), args.equals(2, "$") ? 1n : 0n));
   }
 
   override transmit(link: ShardLink): void {
@@ -74,12 +105,8 @@ class BlockingRequest extends PinnedRequest {
     this.#sentAtMs = monotonicMs();
     // WAIT relies on this request too: it covers what the node had logged at the connection's previous request.
     this.nodeClientId = sendRequest(link, CLIENT_ID);
-    for (const stream of this.#streams.values()) {
-      const receiver = new ReplyCollector((reply) => {
-        if (!isError(reply)) stream.lastId ??= (readReply(reply) as string[][])[0]?.[0] ?? "0-0";
-      });
-      link.send(receiver, encodeRequest(["XREVRANGE", stream.key, "+", "-", "COUNT", 1]));
-    }
+    for (const cursor of this.#cursors.values())
+      link.send(new ReplyCollector((reply) => void (cursor.value ??= cursor.resolve(reply))), cursor.probe);
     this.sendCaching(link);
     link.isBlocking = true;
     link.send(this, bytes);
@@ -93,7 +120,7 @@ class BlockingRequest extends PinnedRequest {
     const timeoutMs = Number(args.latin1(at)) * unitMs;
     if (timeoutMs > 0 && timeoutMs < Number.MAX_SAFE_INTEGER)
       words[at] = String(Math.max(1, Math.ceil(this.#startedAtMs + timeoutMs - monotonicMs())) / unitMs);
-    for (const [i, { lastId = "$" }] of this.#streams) words[i] = lastId;
+    for (const [i, { value }] of this.#cursors) words[i] = value ?? words[i]!;
     return encodeRequest(words);
   }
 
