@@ -200,6 +200,19 @@ export { bfReserve } from "./extended/bloom/commands/reserve";
 export { cmsIncrby, cmsInfo, cmsQuery } from "./extended/countmin/commands/counts";
 export { cmsInitbydim, cmsInitbyprob } from "./extended/countmin/commands/create";
 export { cmsMerge } from "./extended/countmin/commands/merge";
+export { topkCount, topkInfo, topkList, topkQuery } from "./extended/topk/commands/read";
+export { topkAdd, topkIncrby, topkReserve } from "./extended/topk/commands/write";
+export {
+  tdigestByrank,
+  tdigestByrevrank,
+  tdigestCdf,
+  tdigestQuantile,
+  tdigestRank,
+  tdigestRevrank,
+  tdigestTrimmedMean,
+} from "./extended/tdigest/commands/estimate";
+export { tdigestInfo, tdigestMax, tdigestMin } from "./extended/tdigest/commands/info";
+export { tdigestAdd, tdigestCreate, tdigestMerge, tdigestReset } from "./extended/tdigest/commands/write";
 export { cfAdd, cfAddnx, cfInsert, cfInsertnx } from "./extended/cuckoo/commands/add";
 export { cfLoadchunk, cfScandump } from "./extended/cuckoo/commands/chunks";
 export { cfCompact, cfDel } from "./extended/cuckoo/commands/delete";

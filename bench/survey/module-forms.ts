@@ -6,6 +6,8 @@ const DOCUMENT =
 const FILTER = "BF.MADD filter:# a b c";
 const CUCKOO = "CF.INSERT cuckoo:# CAPACITY 64 ITEMS a b c";
 const COUNT_MIN = "CMS.INITBYDIM counts:# 20 4";
+const TOP_K = "TOPK.RESERVE top:# 3; TOPK.ADD top:# a b c";
+const T_DIGEST = "TDIGEST.CREATE digest:# COMPRESSION 10; TDIGEST.ADD digest:# 1 2 3 4 5";
 const PRODUCT = "HSET item:# title `red shoe model#` kind shoe price # vector aaaabbbb";
 const INDEXED = {
   keys: 256,
@@ -87,6 +89,30 @@ export const MODULE_FORMS: readonly Form[] = [
     "CMS.MERGE counts:# 1 counts:#",
     { requests: "CMS.INITBYDIM new:# 20 4", misses: true },
     { requests: "CMS.INITBYPROB new:# 0.1 0.1", misses: true },
+  ]),
+  ...reads(TOP_K, ["TOPK.QUERY top:# a z", "TOPK.COUNT top:# a z", "TOPK.LIST top:#", "TOPK.INFO top:#"]),
+  ...consumes(TOP_K, [
+    "TOPK.ADD top:# x",
+    "TOPK.INCRBY top:# x 5",
+    { requests: "TOPK.RESERVE new:# 3", misses: true },
+  ]),
+  ...reads(T_DIGEST, [
+    "TDIGEST.QUANTILE digest:# 0.5",
+    "TDIGEST.CDF digest:# 2",
+    "TDIGEST.RANK digest:# 2",
+    "TDIGEST.REVRANK digest:# 2",
+    "TDIGEST.BYRANK digest:# 2",
+    "TDIGEST.BYREVRANK digest:# 2",
+    "TDIGEST.TRIMMED_MEAN digest:# 0.1 0.9",
+    "TDIGEST.MIN digest:#",
+    "TDIGEST.MAX digest:#",
+    "TDIGEST.INFO digest:#",
+  ]),
+  ...consumes(T_DIGEST, [
+    "TDIGEST.ADD digest:# 6",
+    "TDIGEST.MERGE digest:# 1 digest:#",
+    "TDIGEST.RESET digest:#",
+    { requests: "TDIGEST.CREATE new:# COMPRESSION 10", misses: true },
   ]),
   ...reads(PRODUCT, [
     { requests: "FT.SEARCH items model#", ...INDEXED },

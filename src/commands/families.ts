@@ -26,7 +26,9 @@ import { sets } from "./set/rows.ts";
 import { sorting } from "./sort/rows.ts";
 import { streams } from "./stream/rows.ts";
 import { strings } from "./string/rows.ts";
+import { tDigests } from "./t-digest/rows.ts";
 import { CommandTable } from "./table.ts";
+import { topKSketches } from "./top-k/rows.ts";
 import { transactionsFamily } from "./transactions/rows.ts";
 import { blockingSortedSets, sortedSets } from "./zset/rows.ts";
 
@@ -62,6 +64,8 @@ export const families: readonly Family[] = [
   bloomFilters,
   cuckooFilters,
   countMinSketches,
+  topKSketches,
+  tDigests,
   jsonDocuments,
   searchFamily,
   timeSeries,

@@ -200,6 +200,50 @@ export const SAMPLES: readonly Sample[] = [
     refusesCopy: true,
   },
   {
+    type: "TopK-TYPE",
+    encoding: "raw",
+    create: [
+      ["TOPK.RESERVE", 6],
+      ["TOPK.INCRBY", "a", 5, "", 7, "b\0c", 2],
+    ],
+    change: ["TOPK.ADD", "a"],
+    refusesCopy: true,
+  },
+  {
+    type: "TopK-TYPE",
+    encoding: "raw",
+    variant: "large",
+    create: [
+      ["TOPK.RESERVE", 1500, 5000, 2, 0.9],
+      ["TOPK.ADD", ...WORDS, LONG],
+    ],
+    change: ["TOPK.ADD", "a"],
+    hasLargeBlock: true,
+    refusesCopy: true,
+  },
+  {
+    type: "TDIS-TYPE",
+    encoding: "raw",
+    create: [
+      ["TDIGEST.CREATE", "COMPRESSION", 10],
+      ["TDIGEST.ADD", ...times(100, (i) => i % 7)],
+    ],
+    change: ["TDIGEST.ADD", 1.5],
+    refusesCopy: true,
+  },
+  {
+    type: "TDIS-TYPE",
+    encoding: "raw",
+    variant: "large",
+    create: [
+      ["TDIGEST.CREATE", "COMPRESSION", 1500],
+      ["TDIGEST.ADD", ...times(8000, (i) => (i * 7919) % 5003)],
+    ],
+    change: ["TDIGEST.ADD", 1.5],
+    hasLargeBlock: true,
+    refusesCopy: true,
+  },
+  {
     type: "ReJSON-RL",
     encoding: "raw",
     create: [["JSON.SET", "$", '{"list":[1,2.5,"é\\n",null],"id":18446744073709551615}']],

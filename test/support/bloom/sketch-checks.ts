@@ -1,4 +1,4 @@
-// Seeded properties that the cuckoo filter and the count-min sketch share. Each uses the key "k".
+// Seeded properties that the cuckoo filter and the sketches share. Each uses the key "k".
 import { expect } from "bun:test";
 import { MemoryPressure } from "../engine/memory-pressure.ts";
 import { mutated } from "../fuzz/mutations.ts";

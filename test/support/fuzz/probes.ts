@@ -278,6 +278,15 @@ const USES: Readonly<Record<string, readonly Use[]>> = {
     (_r, _k, text) => ["CMS.QUERY", "k", text],
     (r) => ["CMS.MERGE", "k", 1, "k", "WEIGHTS", some(r)],
   ],
+  "TopK-TYPE": [
+    (r, _k, text) => ["TOPK.INCRBY", "k", text, some(r)],
+    (r, _k, text) => [r.pick(["TOPK.ADD", "TOPK.COUNT", "TOPK.QUERY"]), "k", text],
+    () => ["TOPK.LIST", "k", "WITHCOUNT"],
+  ],
+  "TDIS-TYPE": [
+    (r) => [r.pick(["TDIGEST.ADD", "TDIGEST.CDF", "TDIGEST.RANK", "TDIGEST.BYRANK"]), "k", some(r)],
+    () => ["TDIGEST.MERGE", "k", 1, "k"],
+  ],
 };
 
 const GENERAL: readonly Use[] = [

@@ -41,6 +41,8 @@ test.each([
   ["bf", "bloom", "bf.exists", 11],
   ["bf", "cuckoo", "cf.exists", 14],
   ["bf", "cms", "cms.query", 6],
+  ["bf", "topk", "topk.list", 7],
+  ["bf", "tdigest", "tdigest.cdf", 14],
 ])("the commands of %s in @%s are found by module and by category", (module, category, example, count) => {
   const ofModule = client.must(`COMMAND LIST FILTERBY MODULE ${module}`) as string[];
   const names = ofModule.filter((name) => name.split(".")[0] === example.split(".")[0]);

@@ -1,0 +1,58 @@
+// A top-k sketch decays at random, and a read compresses a t-digest. Neither may make a replica or a restart differ.
+import "../../support/debug-engine.ts";
+import { expect } from "bun:test";
+import {
+  attachReplica,
+  connect,
+  killAndRestart,
+  scenario,
+  startStandalone,
+  untilCaughtUp,
+} from "../whole/steps.ts";
+
+const valuesOf = (round: number): number[] => Array.from({ length: 25 }, (_, i) => (i * i + round * 7) % 13);
+const QUANTILES = ["TDIGEST.QUANTILE", "digest", 0.2, 0.5, 0.7] as const;
+const READ_SCRIPT = "return redis.call('TDIGEST.QUANTILE', KEYS[1], 0.2, 0.5, 0.7)";
+
+scenario("a replica and a restart keep the master's sketches, wherever clients read", async (sim) => {
+  const master = await startStandalone(sim, 1, { appendonly: "yes", appendfsync: "always" });
+  const replica = await startStandalone(sim, 2);
+  await master.must("TDIGEST.CREATE", "digest", "COMPRESSION", 10);
+  await master.must("TOPK.RESERVE", "top", 3, 2, 2, 0.9);
+  for (let round = 0; round < 12; round++) {
+    await master.must("TDIGEST.ADD", "digest", ...valuesOf(round));
+    await master.must("TOPK.ADD", "top", ...valuesOf(round));
+    if (round === 0) await attachReplica(sim, replica, master);
+    if (round === 4) await master.must("BGREWRITEAOF");
+    await untilCaughtUp(sim, replica, master);
+    const answer = await replica.must(...QUANTILES);
+    if (round % 4 === 1) expect(await master.must(...QUANTILES)).toEqual(answer);
+    if (round % 4 === 2) expect(await master.must("EVAL_RO", READ_SCRIPT, 1, "digest")).toEqual(answer);
+    if (round % 4 === 3) await master.must("TDIGEST.MERGE", "sum", 1, "digest");
+    await untilCaughtUp(sim, replica, master);
+    expect(await replica.must("DEBUG", "DIGEST")).toBe(await master.must("DEBUG", "DIGEST"));
+  }
+  const digest = await master.must("DEBUG", "DIGEST");
+  await killAndRestart(sim, master);
+  expect(await master.must("DEBUG", "DIGEST")).toBe(digest);
+});
+
+scenario(
+  "an estimate changes nothing while writes are paused, and never aborts a transaction",
+  async (sim) => {
+    const server = await startStandalone(sim, 1);
+    const watcher = await connect(server);
+    await server.must("TDIGEST.CREATE", "digest");
+    await server.must("TDIGEST.ADD", "digest", ...valuesOf(0));
+    await watcher.must("WATCH", "digest");
+    const buffered = await server.must("DEBUG", "DIGEST");
+    await server.must("CLIENT", "PAUSE", 100_000, "WRITE");
+    const answer = await server.must(...QUANTILES);
+    expect(await server.must("DEBUG", "DIGEST")).toBe(buffered);
+    await server.must("CLIENT", "UNPAUSE");
+    expect(await server.must(...QUANTILES)).toEqual(answer);
+    expect(await server.must("DEBUG", "DIGEST")).not.toBe(buffered);
+    await watcher.must("MULTI");
+    expect(await watcher.must("EXEC")).toEqual([]);
+  },
+);
