@@ -26,7 +26,7 @@ const each = test.each(commandTable.rows.map((row) => [row.fullName, row] as con
 
 each("%s has a lowercase name and is found by a case-insensitive lookup", (_, { id, command, container }) => {
   expect(command.name).toMatch(
-    command.flags.includes("module") ? /^[a-z]+\._?[a-z]+$/ : /^[a-z][a-z0-9_-]*$/,
+    command.flags.includes("module") ? /^[a-z]+\.[a-z_]+$/ : /^[a-z][a-z0-9_-]*$/,
   );
   const bytes = Buffer.from(command.name.toUpperCase());
   expect(commandTable.lookup(bytes, 0, bytes.length, container?.id)).toBe(id);
