@@ -1,11 +1,14 @@
 // A top-k sketch decays at random, and a read compresses a t-digest. Neither may make a replica or a restart differ.
 import "../../support/debug-engine.ts";
 import { expect } from "bun:test";
+import { slotOf } from "../../support/load/slots.ts";
 import {
   attachReplica,
   connect,
   killAndRestart,
+  migrateSlot,
   scenario,
+  startCluster,
   startStandalone,
   untilCaughtUp,
 } from "../whole/steps.ts";
@@ -56,3 +59,26 @@ scenario(
     expect(await watcher.must("EXEC")).toEqual([]);
   },
 );
+
+scenario("estimates during an atomic migration compress the digest on the target too", async (sim) => {
+  const { servers } = await startCluster(sim, { masters: 2 });
+  const reference = await startStandalone(sim, 9);
+  const [target, owner] = slotOf("digest") < 8192 ? servers.toReversed() : servers;
+  const send = async (...request: [string, ...(string | number)[]]): Promise<void> => {
+    const reply = await owner!.call(...request);
+    const answer = String(reply).startsWith("-MOVED") ? await target!.must(...request) : reply;
+    expect(answer).toEqual(await reference.must(...request));
+  };
+  await send("TDIGEST.CREATE", "digest", "COMPRESSION", 10);
+  const progress = { isDone: false, rounds: 0 };
+  const migration = migrateSlot(sim, owner!, target!, slotOf("digest")).then(() => (progress.isDone = true));
+  while (!progress.isDone) {
+    await send("TDIGEST.ADD", "digest", ...valuesOf(progress.rounds++));
+    await send(...QUANTILES);
+  }
+  await migration;
+  expect(progress.rounds).toBeGreaterThan(1);
+  expect(await target!.must("TDIGEST.INFO", "digest")).toEqual(
+    await reference.must("TDIGEST.INFO", "digest"),
+  );
+});
