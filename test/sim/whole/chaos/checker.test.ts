@@ -1,7 +1,15 @@
 // The checker must report each kind of broken promise, and nothing in a correct history.
 import { expect, test } from "bun:test";
 import { check } from "./checker.ts";
-import { type FinalState, type Outcome, TagHistory, valueOf, type Write } from "./history.ts";
+import {
+  type FinalState,
+  type Outcome,
+  type SeriesRead,
+  TagHistory,
+  valueOf,
+  type Write,
+} from "./history.ts";
+import { sampleOf } from "./series.ts";
 
 /** The ID is also the time at which the write was sent. */
 const write = (id: number, outcome: Outcome): Write => ({ id, sentAtMs: id, outcome });
@@ -40,8 +48,16 @@ function sampleHistory(database = 0): TagHistory {
   history.members.set(33, { set: acknowledged(33), ttlMs: undefined });
   history.members.set(34, { set: acknowledged(34), ttlMs: undefined, deletion: acknowledged(35, 1) });
   history.additions.push(acknowledged(40, 1), acknowledged(41, 0), write(42, "rejected"));
+  history.insertions.push(acknowledged(43, 1), write(44, "rejected"));
+  history.samples.push(acknowledged(61), acknowledged(62), write(161, "unknown"), write(162, "rejected"));
   return history;
 }
+
+/** The samples 61 and 62 are in the bucket at 600 ms, and sample 161 closes it. */
+const series = (ids: number[], sum?: number): FinalState["series"] => ({
+  samples: ids.map(sampleOf),
+  sums: sum === undefined ? [] : [[600, sum]],
+});
 
 const CORRECT: FinalState = {
   list: [1, 2],
@@ -56,6 +72,8 @@ const CORRECT: FinalState = {
   document: { entries: [30, 31], count: 2 },
   members: keys(33),
   filter: { ids: [40, 41, 42], count: 1 },
+  cuckoo: { ids: [43], count: 1 },
+  series: series([61, 62, 161], 123),
 };
 
 const ALWAYS_WRONG: [Partial<FinalState>, string][] = [
@@ -75,6 +93,12 @@ const ALWAYS_WRONG: [Partial<FinalState>, string][] = [
   [{ document: { entries: [30, 31], count: 3 } }, "the JSON document has 2 entries but counts 3"],
   [{ members: keys(33, 99) }, "member 99 exists but was never written"],
   [{ filter: { ids: [40, 41], count: 3 } }, "the Bloom filter has 3 items after at most 2 additions"],
+  [{ cuckoo: { ids: [43], count: 2 } }, "the cuckoo filter has 2 items after at most 1 additions"],
+  [{ series: series([61, 62, 162], 123) }, "element 162 of the series is duplicated or was never written"],
+  [{ series: { samples: [[5, 61]], sums: [] } }, "sample 61 has the wrong timestamp 5"],
+  [{ series: series([61, 62, 161], 61) }, "has the sums [600,61] instead of [600,123]"],
+  [{ series: series([61, 62, 161]) }, "has the sums [] instead of [600,123]"],
+  [{ series: series([61, 62], 123) }, "has the sums [600,123] instead of []"],
 ];
 
 const LOSSES: [Partial<FinalState>, string][] = [
@@ -94,6 +118,9 @@ const LOSSES: [Partial<FinalState>, string][] = [
   [{ members: keys(33, 34) }, "deleted member 34 is back"],
   [{ filter: { ids: [40], count: 1 } }, "item 41 of the Bloom filter is lost"],
   [{ filter: { ids: [40, 41], count: 0 } }, "the Bloom filter counts 0 of 1 new items"],
+  [{ cuckoo: { ids: [], count: 1 } }, "item 43 of the cuckoo filter is lost"],
+  [{ series: series([61, 161], 61) }, "sample 62 is lost"],
+  [{ series: { ...series([61, 62]), sums: undefined } }, "the rule's destination is missing"],
 ];
 
 test("a correct history has no problems", () => {
@@ -150,6 +177,28 @@ test("only a replaced master may miss an entry of the JSON document or an item o
     history.filterReads.push({ missingIds: [40], isFromReplacedMaster });
     expect(problemsOf(history, CORRECT, true)).toHaveLength(isFromReplacedMaster ? 0 : 2);
   }
+});
+
+test("a selection by labels shows each series once, with the right sums and every acknowledged sample", () => {
+  const problemsAfter = (change: Partial<SeriesRead>): string => {
+    const history = sampleHistory();
+    history.seriesReads.push({
+      ...CORRECT.series,
+      keys: ["{t}:samples", "{t}:sums"],
+      missingIds: [],
+      isFromReplacedMaster: false,
+      mayLackMovedKeys: false,
+      ...change,
+    });
+    return problemsOf(history, CORRECT, true).join();
+  };
+  expect(problemsAfter({})).toBe("");
+  expect(problemsAfter({ keys: ["{t}:sums", "{t}:sums"] })).toContain("returned the series");
+  expect(problemsAfter({ keys: ["t:sums"] })).toContain("returned the series");
+  expect(problemsAfter({ sums: [] })).toContain("has the sums []");
+  expect(problemsAfter({ sums: [], mayLackMovedKeys: true })).toBe("");
+  expect(problemsAfter({ missingIds: [61] })).toContain("a read of the series missed the items 61");
+  expect(problemsAfter({ missingIds: [61], isFromReplacedMaster: true })).toBe("");
 });
 
 test("an interrupted migration excuses losses and partial transfers, but no invented data", () => {

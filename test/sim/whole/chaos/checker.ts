@@ -1,28 +1,38 @@
 // Verifies a history against the statements in docs/contributors/simulator.md.
 import {
   acknowledged,
+  type FilterRead,
+  type FilterState,
   type FinalState,
   type KeyHistory,
   type ListRead,
+  type SeriesPair,
   SHORT_TTL_MS,
   type StoredValues,
   type TagHistory,
   valueOf,
   type Write,
 } from "./history.ts";
+import { closedSumsOf, idsOf, sampleOf, SERIES_NAMES } from "./series.ts";
 
 /** Returns the violated promises for one hash tag. */
 export function check(history: TagHistory, final: FinalState): string[] {
-  const problems = [...inventedData(history, final)];
+  const problems = [...inventedData(history, final), ...inventedSeries(history, final)];
   // An interrupted key-by-key migration can leave each key of the slot at a different point in its history.
   // The keys of a pinned database never move one by one.
   if (!history.wasInterrupted || history.isPinned)
-    problems.push(...partialTransfers(history, final), ...missedConflicts(history));
+    problems.push(
+      ...partialTransfers(history, final),
+      ...missedConflicts(history),
+      ...wrongSums(history, final),
+    );
   if (!history.wasInterrupted && history.isDurable)
     problems.push(
       ...lostWrites(history, final),
       ...lostElements(history, final),
-      ...lostItems(history, final),
+      ...lostItems("Bloom filter", history.additions, history.filterReads, final.filter),
+      ...lostItems("cuckoo filter", history.insertions, history.cuckooReads, final.cuckoo),
+      ...lostSamples(history, final),
       ...staleReads("list", history.reads),
       ...staleReads("JSON array", history.entryReads),
     );
@@ -53,10 +63,27 @@ function* inventedData(history: TagHistory, final: FinalState): Generator<string
   for (const ids of [entries, ...history.entryReads.map((read) => read.ids)])
     yield* inventedElements("the JSON array", ids, history.entries);
   if (count !== entries.length) yield `the JSON document has ${entries.length} entries but counts ${count}`;
-  // A false positive looks like an invented item, so only the count can be checked.
-  const additions = mayHaveRun(history.additions).length;
-  if (final.filter.count > additions)
-    yield `the Bloom filter has ${final.filter.count} items after at most ${additions} additions`;
+  yield* inventedItems("Bloom filter", history.additions, final.filter);
+  yield* inventedItems("cuckoo filter", history.insertions, final.cuckoo);
+}
+
+/** A false positive looks like an invented item, so only the count can be checked. */
+function* inventedItems(noun: string, writes: readonly Write[], { count }: FilterState): Generator<string> {
+  const additions = mayHaveRun(writes).length;
+  if (count > additions) yield `the ${noun} has ${count} items after at most ${additions} additions`;
+}
+
+/** A selection by labels shows each series once, and no sample is duplicated or invented. */
+function* inventedSeries(history: TagHistory, final: FinalState): Generator<string> {
+  for (const { keys } of history.seriesReads) {
+    const unseen = new Set(SERIES_NAMES.map((name) => history.key(name)));
+    if (!keys.every((key) => unseen.delete(key))) yield `a selection by labels returned the series ${keys}`;
+  }
+  for (const pair of [final.series, ...history.seriesReads]) {
+    yield* inventedElements("the series", idsOf(pair), history.samples);
+    for (const [timeMs, id] of pair.samples)
+      if (timeMs !== sampleOf(id)[0]) yield `sample ${id} has the wrong timestamp ${timeMs}`;
+  }
 }
 
 function* inventedValues(
@@ -93,6 +120,17 @@ function* partialTransfers(history: TagHistory, final: FinalState): Generator<st
     : [...history.balances, last])
     if (from + to !== 0 || to !== ledgerLength)
       yield `a transfer is partial: the accounts are ${from} and ${to}, and the ledger has ${ledgerLength} entries`;
+}
+
+/** The destination of the rule has the sum of each closed bucket of the source. */
+function* wrongSums(history: TagHistory, final: FinalState): Generator<string> {
+  const pairs: SeriesPair[] = history.seriesReads.filter(({ mayLackMovedKeys }) => !mayLackMovedKeys);
+  if (!history.mayLackMovedKeys) pairs.push(final.series);
+  for (const { samples, sums } of pairs) {
+    const expected = closedSumsOf(samples).join(" ");
+    if (sums !== undefined && sums.join(" ") !== expected)
+      yield `the rule's destination has the sums [${sums.join(" ")}] instead of [${expected}]`;
+  }
 }
 
 /** EXEC fails if a watched key has changed, also on another node. */
@@ -163,16 +201,33 @@ function* lostElements(history: TagHistory, final: FinalState): Generator<string
     yield `pushed elements are lost: ${missing.map(({ id }) => id)}`;
 }
 
-/** The Bloom filter has no false negatives, and counts each addition that it reported as new. */
-function* lostItems(history: TagHistory, { filter }: FinalState): Generator<string> {
-  const additions = acknowledged(history.additions);
-  for (const { id } of additions)
-    if (!filter.ids.includes(id)) yield `item ${id} of the Bloom filter is lost`;
+/** A filter has no false negatives, and counts each addition that it reported as new. */
+function* lostItems(
+  noun: string,
+  writes: readonly Write[],
+  reads: readonly FilterRead[],
+  filter: FilterState,
+): Generator<string> {
+  const additions = acknowledged(writes);
+  for (const { id } of additions) if (!filter.ids.includes(id)) yield `item ${id} of the ${noun} is lost`;
   const count = additions.filter(({ result }) => result === 1).length;
-  if (filter.count < count) yield `the Bloom filter counts ${filter.count} of ${count} new items`;
-  for (const { missingIds, isFromReplacedMaster } of history.filterReads)
+  if (filter.count < count) yield `the ${noun} counts ${filter.count} of ${count} new items`;
+  yield* missedItems(noun, reads);
+}
+
+function* missedItems(noun: string, reads: readonly FilterRead[]): Generator<string> {
+  for (const { missingIds, isFromReplacedMaster } of reads)
     if (missingIds.length > 0 && !isFromReplacedMaster)
-      yield `a read of the Bloom filter missed the items ${missingIds}`;
+      yield `a read of the ${noun} missed the items ${missingIds}`;
+}
+
+/** No acknowledged sample is lost, and the source never appears without its destination. */
+function* lostSamples(history: TagHistory, { series }: FinalState): Generator<string> {
+  const stored = new Set(idsOf(series));
+  for (const { id } of acknowledged(history.samples)) if (!stored.has(id)) yield `sample ${id} is lost`;
+  for (const { samples, sums } of [series, ...history.seriesReads])
+    if (samples.length > 0 && sums === undefined) yield "the rule's destination is missing";
+  yield* missedItems("series", history.seriesReads);
 }
 
 /** A read returns every append that was acknowledged before the read was sent. */

@@ -6,9 +6,12 @@ import {
   type Document,
   EMPTY_DOCUMENT,
   type FinalState,
+  type Sample,
   type StoredValues,
   type TagHistory,
+  type Write,
 } from "./history.ts";
+import { samplesOf } from "./series.ts";
 
 export const numbersOf = (reply: Plain): number[] => (reply as Plain[]).map(Number);
 export const documentOf = (reply: Plain): Document => JSON.parse(String(reply)) ?? EMPTY_DOCUMENT;
@@ -40,9 +43,18 @@ async function readFrom(owner: Connection, history: TagHistory): Promise<FinalSt
   const hash = history.key("hash");
   const members: Record<string, string> =
     JSON.parse(String(await owner.must("JSON.GET", history.key("members")))) ?? {};
-  const filter = history.key("filter");
-  const added = history.additions.map(({ id }) => id);
-  const isPresent = await Promise.all(added.map((id) => owner.must("BF.EXISTS", filter, id)));
+  const [filter, cuckoo] = [history.key("filter"), history.key("cuckoo")];
+  const presentIds = async (command: string, key: string, writes: readonly Write[]): Promise<number[]> => {
+    const isPresent = await Promise.all(writes.map(({ id }) => owner.must(command, key, id)));
+    return writes.filter((_, i) => isPresent[i] === 1).map(({ id }) => id);
+  };
+  const exists = async (key: string): Promise<boolean> => (await owner.must("EXISTS", key)) === 1;
+  const cuckooCount = async (): Promise<number> => {
+    const info = (await owner.must("CF.INFO", cuckoo)) as Plain[];
+    return Number(info[info.indexOf("Number of items inserted") + 1]);
+  };
+  const samples = async (key: string): Promise<Sample[] | undefined> =>
+    (await exists(key)) ? samplesOf(await owner.must("TS.RANGE", key, "-", "+")) : undefined;
   return {
     list: await list("list"),
     counter: await number("counter"),
@@ -62,8 +74,16 @@ async function readFrom(owner: Connection, history: TagHistory): Promise<FinalSt
     document: documentOf(await owner.must("JSON.GET", history.key("document"))),
     members: new Map(Object.entries(members).map(([id, value]) => [Number(id), { value, ttlMs: -1 }])),
     filter: {
-      ids: added.filter((_, i) => isPresent[i] === 1),
+      ids: await presentIds("BF.EXISTS", filter, history.additions),
       count: Number(await owner.must("BF.CARD", filter)),
+    },
+    cuckoo: {
+      ids: await presentIds("CF.EXISTS", cuckoo, history.insertions),
+      count: (await exists(cuckoo)) ? await cuckooCount() : 0,
+    },
+    series: {
+      samples: (await samples(history.key("samples"))) ?? [],
+      sums: await samples(history.key("sums")),
     },
   };
 }

@@ -36,10 +36,27 @@ export interface ListRead {
   readonly isFromNewMaster: boolean;
 }
 
-/** A read of all acknowledged items of the Bloom filter from a master. */
+/** A read of all acknowledged items of a filter from a master. */
 export interface FilterRead {
   readonly missingIds: readonly number[];
   readonly isFromReplacedMaster: boolean;
+}
+
+export type Sample = readonly [timeMs: number, value: number];
+
+/** The source and the destination of a compaction rule at one instant (see series.ts). */
+export interface SeriesPair {
+  readonly samples: readonly Sample[];
+  /** Undefined if the destination does not exist. */
+  readonly sums: readonly Sample[] | undefined;
+}
+
+/** A selection of both series by their label. `missingIds` are samples that were acknowledged before it was sent. */
+export interface SeriesRead extends SeriesPair, FilterRead {
+  /** The keys in the reply. */
+  readonly keys: readonly string[];
+  /** True if a node may have restarted with only one of the two series. */
+  readonly mayLackMovedKeys: boolean;
 }
 
 /** The two accounts of a hash tag and their ledger, read in one transaction. */
@@ -50,7 +67,7 @@ export interface Balances {
 }
 
 /** In a pinned database, these keys and those that end in an odd ID have no hash tag. */
-const UNTAGGED = /^(from|to|ledger|queue|members)$|[13579]$/;
+const UNTAGGED = /^(from|to|ledger|queue|members|sums)$|[13579]$/;
 
 export class TagHistory {
   readonly appends: Write[] = [];
@@ -79,6 +96,12 @@ export class TagHistory {
   /** Additions to the Bloom filter. The result is 0 for a false positive. */
   readonly additions: Write[] = [];
   readonly filterReads: FilterRead[] = [];
+  /** Insertions into the cuckoo filter. */
+  readonly insertions: Write[] = [];
+  readonly cuckooReads: FilterRead[] = [];
+  /** Samples for the source of a compaction rule. */
+  readonly samples: Write[] = [];
+  readonly seriesReads: SeriesRead[] = [];
   /** The documents of the search indexes, by the ID of the write that created them. */
   readonly indexed = new Map<number, KeyHistory>();
   /** From this time on, acknowledged writes may be lost (see losses.ts). */
@@ -118,7 +141,8 @@ export class TagHistory {
       .flatMap((values) => Array.from(values.values()))
       .flatMap(({ set, deletion }) => (deletion ? [set, deletion] : [set]));
     const { appends, increments, transfers, pushes, pops, jobs, entries, additions } = this;
-    return [appends, increments, keys, transfers, pushes, pops, jobs, entries, additions].flat();
+    const others = [appends, increments, transfers, pushes, pops, jobs, entries, additions];
+    return [keys, ...others, this.insertions, this.samples].flat();
   }
 }
 
@@ -131,6 +155,12 @@ export interface Document {
 }
 
 export const EMPTY_DOCUMENT: Document = { entries: [], count: 0 };
+
+/** The added items that a filter reports as present, and its count of items. */
+export interface FilterState {
+  readonly ids: readonly number[];
+  readonly count: number;
+}
 
 /** The data of one hash tag after the faults have ended. */
 export interface FinalState {
@@ -145,8 +175,9 @@ export interface FinalState {
   readonly jobs: readonly number[];
   readonly document: Document;
   readonly members: StoredValues;
-  /** The additions that the Bloom filter reports as present, and its count of items. */
-  readonly filter: { readonly ids: readonly number[]; readonly count: number };
+  readonly filter: FilterState;
+  readonly cuckoo: FilterState;
+  readonly series: SeriesPair;
 }
 
 export const acknowledged = (writes: readonly Write[]): Write[] =>

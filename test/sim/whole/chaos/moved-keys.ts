@@ -1,9 +1,10 @@
-// Tracks the one way in which a completed key-by-key migration can split a transaction. MIGRATE restores each batch
-// of keys as a separate write, so the files of the target's shard can have only some of the keys: a snapshot was
-// taken during the migration, or an AOF has lost its end before an fsync covered the last batch.
+// Tracks the one way in which a completed key-by-key migration can split a transaction or a compaction rule. MIGRATE
+// restores each batch of keys as a separate write, so the files of the target's shard can have only some of the keys: a
+// snapshot was taken during the migration, or an AOF has lost its end before an fsync covered the last batch.
 import type { Cluster, Shard } from "../cluster.ts";
 import type { Server } from "../server.ts";
 import type { TagHistory } from "./history.ts";
+import { markerOf, SERIES_NAMES } from "./series.ts";
 
 const POLL_INTERVAL_MS = 10;
 const TRANSFER_KEYS = ["from", "to", "ledger"];
@@ -68,5 +69,10 @@ export class MovedKeys {
 
 function hasPartialSnapshot({ volume }: Server, history: TagHistory): boolean {
   const snapshot = volume.read("dump.rdb");
-  return new Set(TRANSFER_KEYS.map((name) => snapshot?.includes(history.key(name)))).size > 1;
+  const hasOnlySome = (texts: readonly string[]): boolean =>
+    new Set(texts.map((text) => snapshot?.includes(text))).size > 1;
+  return (
+    hasOnlySome(TRANSFER_KEYS.map((name) => history.key(name))) ||
+    hasOnlySome(SERIES_NAMES.map((name) => markerOf(history, name)))
+  );
 }

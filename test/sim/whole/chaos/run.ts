@@ -144,7 +144,8 @@ async function runCluster(sim: Simulation, counts: Counts): Promise<void> {
   const add = (name: string, count: number): void => void (counts[name] = (counts[name] ?? 0) + count);
   for (const part of [faults.counts, operator.counts, indexes.counts, searchers.counts(), proxyLoad.counts()])
     for (const [name, count] of Object.entries(part)) add(name, count);
-  for (const { writes, wasInterrupted, isPinned, isDurable } of histories) {
+  for (const { writes, wasInterrupted, isPinned, isDurable, seriesReads } of histories) {
+    add("closedBucketReads", seriesReads.filter(({ sums = [] }) => sums.length > 0).length);
     if (isPinned) add("pinnedWrites", acknowledged(writes).length);
     for (const { outcome } of writes) add(outcome, 1);
     if (wasInterrupted) add("interruptedSlots", 1);

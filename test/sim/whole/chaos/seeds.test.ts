@@ -35,6 +35,7 @@ function expectCoverage(): void {
   for (const name of [
     "pinnedWrites",
     "pinnedMoves",
+    "closedBucketReads",
     "clockSteps",
     "emptyNodes",
     "quickReboots",

@@ -15,6 +15,7 @@ import {
 } from "./history.ts";
 import type { Pace } from "./pace.ts";
 import { documentKey, documentWrite, type KeyType } from "./search/indexes.ts";
+import { creatingAdditionOf, idsOf, parseSelection, plainAdditionOf, selectionOf } from "./series.ts";
 import { replacedMasters } from "./sync-monitor.ts";
 import { Terms } from "./terms.ts";
 
@@ -24,6 +25,10 @@ const BURST_REQUESTS = 10;
 const LONG_TTL_MS = 3_600_000;
 /** So small that a Bloom filter scales several times in a run. */
 const FILTER_CAPACITY = 1;
+/** So small that a cuckoo filter grows in a run, but does not reach its limit of subfilters. */
+const CUCKOO_CAPACITY = 8;
+/** A selection by labels waits for every shard. A client gives up early, so that one failed shard does not slow it down. */
+const SELECTION_TIMEOUT_MS = 300;
 /** The documents that each hash tag has before the faults start. */
 const INITIAL_DOCUMENTS = 3;
 
@@ -60,6 +65,10 @@ function additionOf(history: TagHistory, id: number): Argument[] {
   return acknowledged(history.additions).length === 0
     ? ["BF.INSERT", history.key("filter"), "CAPACITY", FILTER_CAPACITY, "ITEMS", id]
     : ["BF.ADD", history.key("filter"), id];
+}
+
+function insertionOf(history: TagHistory, id: number): Argument[] {
+  return ["CF.INSERT", history.key("cuckoo"), "CAPACITY", CUCKOO_CAPACITY, "ITEMS", id];
 }
 
 export class Workload {
@@ -179,7 +188,11 @@ export class Workload {
       [1, () => this.#mergeMember(router, history)],
       [0.5, () => this.#delete(router, history, "members")],
       [1.5, () => write(history.additions, (id) => [additionOf(history, id)])],
-      [0.5, () => this.#readFilter(router, history)],
+      [0.5, () => this.#readFilter(router, history, "filter")],
+      [1, () => write(history.insertions, (id) => [insertionOf(history, id)])],
+      [0.4, () => this.#readFilter(router, history, "cuckoo")],
+      [3, () => write(history.samples, (id) => [this.#sampleAdditionOf(history, id)])],
+      [1, () => this.#readSeries(router, history)],
       [1.5, () => this.#addDocument(router, history)],
       [0.7, () => this.#delete(router, history, "indexed")],
     ]);
@@ -217,14 +230,16 @@ export class Workload {
       return;
     }
     const last: Plain = Array.isArray(reply) ? reply.at(-1) : reply;
-    const isRejection = (error: string): boolean =>
-      REJECTIONS.test(error) || (this.mayLackMemory && OUT_OF_MEMORY.test(error));
-    if (isError(last) && (last !== reply || !isRejection(last)))
+    if (isError(last) && (last !== reply || !this.#isRejection(last)))
       throw new Error(`unexpected reply to ${requests.join(" ").slice(0, 200)}: ${reply}`);
     write.outcome = isError(reply) ? "rejected" : "acknowledged";
     if (isError(reply)) return;
     write.acknowledgement = { host: connection.host, atMs: this.cluster.sim.nowMs };
     if (last !== null) write.result = Number(last);
+  }
+
+  #isRejection(error: string): boolean {
+    return REJECTIONS.test(error) || (this.mayLackMemory && OUT_OF_MEMORY.test(error));
   }
 
   #set(router: Router, history: TagHistory, kind: "keys" | "fields"): Promise<void> {
@@ -240,6 +255,12 @@ export class Workload {
         ? ["SET", history.key(set.id), valueOf(set.id), ...expiry]
         : ["HSETEX", history.key("hash"), ...expiry, "FIELDS", 1, set.id, valueOf(set.id)];
     return this.#run(router, history, set, [request]);
+  }
+
+  /** A plain TS.ADD does not name the destination, so the server must follow the rule by itself. */
+  #sampleAdditionOf(history: TagHistory, id: number): Argument[] {
+    const isPlain = acknowledged(history.samples).length > 0 && this.cluster.sim.random.chance(0.8);
+    return isPlain ? plainAdditionOf(history, id) : creatingAdditionOf(history, id);
   }
 
   #mergeMember(router: Router, history: TagHistory): Promise<void> {
@@ -346,14 +367,51 @@ export class Workload {
     reads.push({ ids, acknowledgedLength, ...source });
   }
 
-  async #readFilter(router: Router, history: TagHistory): Promise<void> {
-    const ids = acknowledged(history.additions).map(({ id }) => id);
+  async #readFilter(router: Router, history: TagHistory, name: "filter" | "cuckoo"): Promise<void> {
+    const [command, additions, reads] =
+      name === "filter"
+        ? ["BF.MEXISTS", history.additions, history.filterReads]
+        : ["CF.MEXISTS", history.insertions, history.cuckooReads];
+    const ids = acknowledged(additions).map(({ id }) => id);
     if (ids.length === 0) return;
-    const request = ["BF.MEXISTS", history.key("filter"), ...ids];
+    const request = [command, history.key(name), ...ids];
     const { reply, isFromReplacedMaster } = await this.#read(router, history, request);
     if (isError(reply)) return;
     const missingIds = ids.filter((_, i) => numbersOf(reply)[i] !== 1);
-    history.filterReads.push({ missingIds, isFromReplacedMaster });
+    reads.push({ missingIds, isFromReplacedMaster });
+  }
+
+  async #readSeries(router: Router, history: TagHistory): Promise<void> {
+    const ids = acknowledged(history.samples).map(({ id }) => id);
+    const request = selectionOf(history);
+    const wasLacking = history.nodesLackingMovedKeys.size > 0;
+    const { reply, isFromReplacedMaster } = history.isPinned
+      ? await this.#read(router, history, request)
+      : await this.#readFromAllShards(request);
+    if (isError(reply)) {
+      if (reply === NO_REPLY || this.#isRejection(reply)) return;
+      throw new Error(`unexpected reply to ${request.join(" ")}: ${reply}`);
+    }
+    const found = parseSelection(history, reply);
+    const foundIds = new Set(idsOf(found));
+    history.seriesReads.push({
+      ...found,
+      missingIds: ids.filter((id) => !foundIds.has(id)),
+      isFromReplacedMaster,
+      mayLackMovedKeys: wasLacking || history.nodesLackingMovedKeys.size > 0 || history.mayLackMovedKeys,
+    });
+  }
+
+  /** Asks any server, which asks every master that it knows. */
+  async #readFromAllShards(
+    request: readonly Argument[],
+  ): Promise<{ reply: Plain; isFromReplacedMaster: boolean }> {
+    const { sim, servers } = this.cluster;
+    const isFromReplacedMaster = replacedMasters(this.cluster).length > 0;
+    const connection = sim.random.pick(servers).connect();
+    const [reply] = await connection.pipeline([request], SELECTION_TIMEOUT_MS);
+    connection.close();
+    return { reply: reply!, isFromReplacedMaster };
   }
 
   async #read(
