@@ -1,0 +1,147 @@
+// The encoding of chunks, untrusted payloads, and writes that run out of memory. The debug engine traps on a broken
+// invariant.
+import "../../support/debug-engine.ts";
+import { expect, test } from "bun:test";
+import type { Checks } from "../../../src/engine/checked.ts";
+import { AGGREGATORS, MAX_TIME } from "../../../src/engine/series/model.ts";
+import { mutated } from "../../support/fuzz/mutations.ts";
+import { Random, seeded } from "../../support/random.ts";
+import { payload } from "../../support/rdb/rdbforms.ts";
+import { repetitions } from "../../support/repetitions.ts";
+import type { Argument } from "../../support/resp.ts";
+import { SeriesEngine } from "../../support/series/engine.ts";
+
+/** The RDB version and the checksum. */
+const FOOTER_BYTES = 10;
+
+const samplesOf = (key: string, count: number, timeAt = (i: number) => 10 * i): Argument[] =>
+  Array.from({ length: count }, (_, i) => [key, timeAt(i), (i * i) / 7]).flat();
+
+test("steps at the edges of each time code, and any bits of a value, are read back and survive a payload", () =>
+  seeded((random) => {
+    const engine = new SeriesEngine();
+    engine.create("k");
+    const expected: number[][] = [];
+    const changes = [5, 8, 11, 15, 32].flatMap((bits) => [-1, 0, 1].map((by) => 2 ** (bits - 1) + by));
+    let time = 0;
+    for (const step of [0, ...changes.flatMap((change) => [1, 1 + change]), 1, 2 ** 52, 1]) {
+      time += step;
+      // The second value replaces the first, which rewinds the encoder.
+      const values = [1, 2].map(() => [random.bytes(8).readDoubleLE(), 5e-324].find(Number.isFinite)!);
+      engine.must("TS.MADD", ...values.flatMap((value) => ["k", time, String(value)]));
+      expected.push([time, values[1]!]);
+      if (random.chance(0.3)) engine.must("RESTORE", "k", 0, engine.dump("k"), "REPLACE");
+    }
+    engine.must("TS.MADD", "k", String(MAX_TIME), 1);
+    expect(engine.range("k")).toEqual([...expected, [2 ** 63, 1]]);
+    expect(engine.range("k", `- + AGGREGATION count ${MAX_TIME}`).map(([, count]) => count)).toEqual([expected.length, 1]);
+  }));
+
+test("retention frees whole chunks, and hides the expired samples of the first one", () => {
+  const engine = new SeriesEngine();
+  engine.create("k", "RETENTION 100 CHUNK_SIZE 256");
+  engine.must("TS.MADD", ...samplesOf("k", 5000));
+  expect(engine.range("k").map(([time]) => time)).toEqual(Array.from({ length: 11 }, (_, i) => 49_890 + 10 * i));
+  expect(engine.dump("k").length).toBeLessThan(1000);
+});
+
+test("a huge number of empty buckets is refused, unless COUNT limits it", () => {
+  const engine = new SeriesEngine();
+  engine.create("k");
+  engine.must("TS.MADD", "k", 0, 1, "k", 2 ** 50, 2);
+  const options = `- + AGGREGATION ${Array(16).fill("count").join()} 1 EMPTY`;
+  expect(() => engine.range("k", options)).toThrow("the result exceeds 128 MiB");
+  expect(engine.range("k", "- + AGGREGATION sum 1 EMPTY COUNT 2", "ts.revrange")).toEqual([
+    [2 ** 50 - 1, 0],
+    [2 ** 50, 2],
+  ]);
+});
+
+test("a payload keeps its rule only under its own key", () => {
+  const engine = new SeriesEngine();
+  for (const key of ["k", "d"]) engine.create(key);
+  engine.link("k", "d", "sum", 10);
+  const dump = engine.dump("k");
+  engine.must("DEL", "k");
+  engine.must("RESTORE", "other", 0, dump);
+  engine.must("RENAME", "other", "k");
+  engine.must("TS.MADD", "k", 1, 5, "k", 10, 0);
+  expect(engine.range("d")).toEqual([]);
+  engine.must("RESTORE", "k", 0, dump, "REPLACE");
+  engine.must("TS.MADD", "k", 1, 5, "k", 10, 0);
+  expect(engine.range("d")).toEqual([[0, 5]]);
+});
+
+test("mutated payloads neither trap nor leak", () =>
+  seeded(({ seed }) => {
+    const engine = new SeriesEngine();
+    const inputs = ["COMPRESSED", "UNCOMPRESSED"].map((encoding) => {
+      engine.must("FLUSHALL");
+      engine.create("k", `${encoding} CHUNK_SIZE 48 RETENTION 900 LABELS site oslo`);
+      for (const aggregator of encoding === "COMPRESSED" ? (["twa"] as const) : AGGREGATORS) {
+        engine.create(aggregator);
+        engine.link("k", aggregator, aggregator, 25);
+      }
+      engine.must("TS.MADD", ...samplesOf("k", 30));
+      return engine.dump("k").subarray(0, -FOOTER_BYTES);
+    });
+    const destination = engine.dump("twa");
+    // The first run may enlarge buffers, but its repetition must leave no block behind.
+    const [first, second] = [1, 2].map(() => {
+      const random = new Random(seed);
+      let loaded = 0;
+      for (let i = 0; i < repetitions(1500, 100_000); i++) {
+        const input = payload(mutated(random, random.pick(inputs), random.pick(inputs)));
+        if (engine.reply("RESTORE", "k", 0, input, "REPLACE") !== "OK" || engine.entry("k") === undefined) continue;
+        loaded++;
+        engine.must("RESTORE", "twa", 0, destination, "REPLACE");
+        engine.must("TS.MADD", "k", 45, 1, "k", 290, 2, "k", 400, 3);
+        engine.reply("TS.DEL", "k", 100, 150);
+        const times = engine.range("k").map(([time]) => time!);
+        expect(times).toEqual(times.toSorted((a, b) => a - b));
+        engine.must("RESTORE", "k", 0, engine.dump("k"), "REPLACE");
+        engine.must("TS.INFO", "k", "DEBUG");
+      }
+      expect(loaded).toBeGreaterThan(0);
+      return engine.emptyBytes();
+    });
+    expect(second).toBe(first!);
+  }));
+
+test.each<Argument[]>([
+  ["TS.MADD", ...samplesOf("k", 25, (i) => 600 + 9 * i)],
+  ["TS.MADD", ...samplesOf("k", 12, (i) => 301 - i)],
+  ["TS.DEL", "k", 95, 480],
+  ["TS.DEL", "k", 333, "+"],
+  ["RENAME", "k", "other"],
+  ["RENAME", "twa", "other"],
+  ["RENAME", "twa", "sum"],
+  ["COPY", "k", "other"],
+])("%s %s changes all series or none, whichever allocation fails", (...request) => {
+  const engine = new SeriesEngine();
+  const { failAllocationsAfter } = engine.memory.wasm as typeof engine.memory.wasm & Checks;
+  const setUp = (): void => {
+    engine.create("k", "CHUNK_SIZE 48 LABELS site oslo");
+    for (const aggregator of ["twa", "sum"] as const) {
+      engine.create(aggregator, "CHUNK_SIZE 48");
+      engine.link("k", aggregator, aggregator, 20);
+    }
+    engine.must("TS.MADD", ...samplesOf("k", 60));
+  };
+  const state = (): unknown => [["k", "twa", "sum", "other"].map((key) => engine.digest(key)), engine.matching("site=oslo")];
+  setUp();
+  const before = state();
+  engine.must(...request);
+  const [after, emptyBytes] = [state(), engine.emptyBytes()];
+  setUp();
+  let allowed = 0;
+  for (; ; allowed++) {
+    failAllocationsAfter(allowed);
+    const reply = engine.reply(...request);
+    failAllocationsAfter(-1);
+    if (!String(reply).startsWith("-OOM")) break;
+    expect(state()).toEqual(before);
+  }
+  expect(allowed).toBeGreaterThan(0);
+  expect([state(), engine.emptyBytes()]).toEqual([after, emptyBytes]);
+});
