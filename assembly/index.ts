@@ -236,11 +236,12 @@ export { jsonNumincrby, jsonNummultby, jsonNumpowby } from "./extended/json/comm
 export { jsonClear, jsonDel } from "./extended/json/commands/remove";
 export { jsonStrappend, jsonToggle } from "./extended/json/commands/scalars";
 export { jsonMerge, jsonSet } from "./extended/json/commands/set";
-export { seriesBindSlots, tsAdd, tsDecrby, tsDel, tsIncrby, tsMadd } from "./extended/series/commands/add";
+export { tsAdd, tsDecrby, tsDel, tsIncrby, tsMadd } from "./extended/series/commands/add";
 export { tsGet, tsInfo } from "./extended/series/commands/info";
 export { seriesLink, seriesUnlink } from "./extended/series/commands/rules";
 export { seriesConfigure, seriesCreate, seriesSetDefaultPolicy } from "./extended/series/commands/settings";
 export { seriesMatch } from "./extended/series/filter";
+export { seriesBindSlots } from "./extended/series/links";
 export { seriesAggregate, seriesBegin, seriesQuery, seriesStep } from "./extended/series/query";
 export { seriesWriteRows } from "./extended/series/text";
 export * from "./extended/series/view";

@@ -3,12 +3,43 @@
 // a migration or a restore can bring the two keys one at a time.
 //
 // A function that returns false has run out of memory (journal.ts).
+import { STATE_DB, STATE_PINS_DATABASES } from "../../abi";
 import { slotOf } from "../../base/crc16";
+import { isReplayed } from "../../base/replay";
 import { lookupPeek, lookupWrite } from "../../keyspace/expiry";
 import { noteChange, recordOf } from "../../kinds/extended";
 import { Head, Text } from "./head";
 import { Journal } from "./journal";
 import { Rule, Series, Source } from "./series";
+
+let areSlotsBound: bool = false;
+
+/** Call with true once other nodes may own slots. */
+export function seriesBindSlots(isBound: bool): void {
+  areSlotsBound = isBound;
+}
+
+/**
+ * Returns true if a rule's keys are in different slots of a cluster. Such a rule is older than the cluster, or was imported.
+ * It would end silently once its keys are on different nodes, so clients cannot write to its source.
+ */
+export function isCrossSlot(source: Series, rule: Rule): bool {
+  if (!areSlotsBound || (load<u32>(STATE_DB) != 0 && load<u32>(STATE_PINS_DATABASES) != 0)) return false;
+  const key = source.head.key();
+  return slotOf(rule.key().ptr(), rule.key().length) != slotOf(key.ptr(), key.length);
+}
+
+/** Returns false for a replayed command, which its origin has checked. */
+export function hasCrossSlotRule(source: Series): bool {
+  for (let rule = source.rules; rule != null; rule = rule!.next)
+    if (isCrossSlot(source, rule)) return !isReplayed();
+  return false;
+}
+
+/** Returns true for a rule that clients see: one that counts, or one whose destination may be on another node. */
+export function isVisible(source: Series, rule: Rule): bool {
+  return isCrossSlot(source, rule) || destinationOf(source, rule, false) != 0;
+}
 
 /** A write deletes an expired key, so that the replicas see the same links. */
 function entryOf(key: Text, isWrite: bool): usize {

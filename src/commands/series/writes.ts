@@ -145,7 +145,7 @@ export function createRule(ctx: Context, args: Args, reply: Reply): void {
 export function deleteRule(ctx: Context, args: Args, reply: Reply): void {
   const { store } = ctx.server.series;
   reply.ok();
-  store.unlink(seriesAt(ctx, args, 1), store.find(args.at(2)));
+  store.unlink(seriesAt(ctx, args, 1), args.latin1(2));
   ctx.changed();
   ctx.notify(EVENT_TS_DELETERULE_SRC, args.at(1));
   ctx.notify(EVENT_TS_DELETERULE_DEST, args.at(2));

@@ -9,7 +9,7 @@ import type { Memory } from "../memory.ts";
 import { orThrow } from "../refused.ts";
 import { type Bytes, Scratch } from "../scratch.ts";
 import { AGGREGATORS, DUPLICATE_POLICIES, type Matcher, type Rule, type SeriesSettings } from "./model.ts";
-import { encodeLabels, encodeMatcher, endOfText } from "./texts.ts";
+import { encodeLabels, encodeMatcher, encodeText, endOfText } from "./texts.ts";
 
 /** The address of a series. It is valid until the keyspace changes. */
 export type SeriesEntry = number & { readonly entry: unique symbol };
@@ -81,8 +81,9 @@ export class SeriesStore {
   }
 
   /** Throws a ReplyError if there is no such rule. */
-  unlink(source: SeriesEntry, destination: SeriesEntry | undefined): void {
-    this.#check(this.memory.wasm.seriesUnlink(source, destination ?? 0));
+  unlink(source: SeriesEntry, destination: string): void {
+    const { ptr } = this.scratch.copyIn(bytesOf(encodeText(destination)));
+    this.#check(this.memory.wasm.seriesUnlink(source, ptr));
   }
 
   /** Visits the keys that a series names as its source and destinations, whether they exist or not. */

@@ -6,7 +6,7 @@ import type { Label, Matcher } from "./model.ts";
 const u32 = (value: number): string =>
   String.fromCharCode(value & 255, (value >> 8) & 255, (value >> 16) & 255, value >>> 24);
 
-const encodeText = (text: string): string => u32(text.length) + text;
+export const encodeText = (text: string): string => u32(text.length) + text;
 
 export const encodeLabels = (labels: readonly Label[]): string => labels.flat().map(encodeText).join("");
 

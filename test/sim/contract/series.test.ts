@@ -23,41 +23,66 @@ async function send(caller: Caller, line: string): Promise<string> {
   return flatText(await caller.call(name!, ...args));
 }
 
-async function check(caller: Caller, steps: readonly (readonly [request: string, reply: string])[]): Promise<void> {
+async function check(
+  caller: Caller,
+  steps: readonly (readonly [request: string, reply: string])[],
+): Promise<void> {
   for (const [request, reply] of steps) expect(await send(caller, request), request).toBe(reply);
 }
 
 scenario("the first example of the time series' page runs as printed", async (sim) => {
   const example = readFileSync(`${ROOT}docs/developers/time-series.md`, "utf8").split("```")[1]!;
   const lines = example.trim().split("\n");
-  await check(await startStandalone(sim, 1), lines.map((line) => line.split(/ {2,}/) as [string, string]));
+  await check(
+    await startStandalone(sim, 1),
+    lines.map((line) => line.split(/ {2,}/) as [string, string]),
+  );
 });
 
-scenario("a replica and a restart build the master's series, whatever their own settings and clocks", async (sim) => {
-  const master = await startStandalone(sim, 1, { appendonly: "yes", appendfsync: "always" });
-  const replica = await startStandalone(sim, 2, { "ts-compaction-policy": "min:1s:0d", "ts-retention-policy": 1 });
-  await attachReplica(sim, replica, master);
-  await master.must("CONFIG", "SET", "ts-compaction-policy", "max:10m:1h;avg:60s:0m:5m", "ts-duplicate-policy", "sum");
-  await check(master, [
-    ["CONFIG GET ts-compaction-policy", "ts-compaction-policy, max:10m:1h;avg:1M:0d:5m"],
-    ["TS.ADD a 1 1 LABELS RETENTION 500", "1"],
-    ["TS.MADD a 1 2 missing 1 1 a 20 0", "1, -ERR TSDB: the key is not a TSDB key, 20"],
-    ["TS.MRANGE - + FILTER aggregation=MAX", "a_MAX_10, 0, 3"],
-    ["DEL a", "1"],
-    ["TS.ADD a 30 7", "30"],
-    ["TS.RANGE a_MAX_10 - + LATEST", "0, 3, 30, 7"],
-    ["SET b_AVG_60000_5 text", "OK"],
-    ["TS.ADD b 1 1", "-ERR TSDB: a key of ts-compaction-policy exists, and is not a TSDB key"],
-    ["EXISTS b b_MAX_10", "0"],
-  ]);
-  for (const line of ["TS.ADD a * 1", "TS.ADD a * 2 ON_DUPLICATE MIN", "TS.MADD a * 3", "TS.INCRBY c 1", "TS.DECRBY c 3"])
-    expect(await send(master, line)).toMatch(/^\d{13}$/);
-  const digest = await master.must("DEBUG", "DIGEST");
-  await untilCaughtUp(sim, replica, master);
-  expect(await replica.must("DEBUG", "DIGEST")).toBe(digest);
-  await killAndRestart(sim, master);
-  expect(await master.must("DEBUG", "DIGEST")).toBe(digest);
-});
+scenario(
+  "a replica and a restart build the master's series, whatever their own settings and clocks",
+  async (sim) => {
+    const master = await startStandalone(sim, 1, { appendonly: "yes", appendfsync: "always" });
+    const replica = await startStandalone(sim, 2, {
+      "ts-compaction-policy": "min:1s:0d",
+      "ts-retention-policy": 1,
+    });
+    await attachReplica(sim, replica, master);
+    await master.must(
+      "CONFIG",
+      "SET",
+      "ts-compaction-policy",
+      "max:10m:1h;avg:60s:0m:5m",
+      "ts-duplicate-policy",
+      "sum",
+    );
+    await check(master, [
+      ["CONFIG GET ts-compaction-policy", "ts-compaction-policy, max:10m:1h;avg:1M:0d:5m"],
+      ["TS.ADD a 1 1 LABELS RETENTION 500", "1"],
+      ["TS.MADD a 1 2 missing 1 1 a 20 0", "1, -ERR TSDB: the key is not a TSDB key, 20"],
+      ["TS.MRANGE - + FILTER aggregation=MAX", "a_MAX_10, 0, 3"],
+      ["DEL a", "1"],
+      ["TS.ADD a 30 7", "30"],
+      ["TS.RANGE a_MAX_10 - + LATEST", "0, 3, 30, 7"],
+      ["SET b_AVG_60000_5 text", "OK"],
+      ["TS.ADD b 1 1", "-ERR TSDB: a key of ts-compaction-policy exists, and is not a TSDB key"],
+      ["EXISTS b b_MAX_10", "0"],
+    ]);
+    for (const line of [
+      "TS.ADD a * 1",
+      "TS.ADD a * 2 ON_DUPLICATE MIN",
+      "TS.MADD a * 3",
+      "TS.INCRBY c 1",
+      "TS.DECRBY c 3",
+    ])
+      expect(await send(master, line)).toMatch(/^\d{13}$/);
+    const digest = await master.must("DEBUG", "DIGEST");
+    await untilCaughtUp(sim, replica, master);
+    expect(await replica.must("DEBUG", "DIGEST")).toBe(digest);
+    await killAndRestart(sim, master);
+    expect(await master.must("DEBUG", "DIGEST")).toBe(digest);
+  },
+);
 
 scenario("a write to a source notifies and unwatches its destination", async (sim) => {
   const server = await startStandalone(sim, 1, { "notify-keyspace-events": "Ed" });
@@ -65,10 +90,16 @@ scenario("a write to a source notifies and unwatches its destination", async (si
   const events: string[] = [];
   listener.onPush = (push) => void events.push(flatText(push).replace(/.*:ts\.(.*), /, "$1 "));
   await listener.call("PSUBSCRIBE", "__keyevent@0__:*");
-  for (const line of ["TS.ADD a 1 1", "TS.CREATE d", "TS.CREATERULE a d AGGREGATION sum 10", "TS.INCRBY a 1 TIMESTAMP 2"])
+  for (const line of [
+    "TS.ADD a 1 1",
+    "TS.CREATE d",
+    "TS.CREATERULE a d AGGREGATION sum 10",
+    "TS.INCRBY a 1 TIMESTAMP 2",
+  ])
     await send(server, line);
   await watcher.call("WATCH", "d");
-  for (const line of ["TS.MADD a 10 1", "TS.ALTER a", "TS.DELETERULE a d", "TS.DEL a - +"]) await send(server, line);
+  for (const line of ["TS.MADD a 10 1", "TS.ALTER a", "TS.DELETERULE a d", "TS.DEL a - +"])
+    await send(server, line);
   await watcher.call("MULTI");
   expect(await watcher.call("EXEC")).toBeNull();
   const expected =
@@ -83,7 +114,10 @@ scenario("TS.READ waits for enough samples, and returns what exists after its ti
   await patient.call("SELECT", 1);
   await send(patient, "TS.ADD a 7 7");
   await send(server, "TS.ADD a 1 1");
-  const replies = [send(tail, "TS.READ a $ BLOCK 0 2 MAX_COUNT 2"), send(patient, "TS.READ a + BLOCK 2000 5")];
+  const replies = [
+    send(tail, "TS.READ a $ BLOCK 0 2 MAX_COUNT 2"),
+    send(patient, "TS.READ a + BLOCK 2000 5"),
+  ];
   await untilInfo(sim, server, "clients", "blocked_clients", "2");
   await send(server, "TS.ADD a 2 2");
   await send(server, "TS.MADD a 3 3 a 4 4");

@@ -27,7 +27,9 @@ function meanOfLine(points: Sample[], from: number, to: number): number {
   };
   if (start >= end) return start === end ? valueAt(start) : NaN;
   const times = [start, ...points.map(([time]) => time).filter((time) => time > start && time < end), end];
-  const areas = times.slice(1).map((time, i) => ((valueAt(time) + valueAt(times[i]!)) / 2) * (time - times[i]!));
+  const areas = times
+    .slice(1)
+    .map((time, i) => ((valueAt(time) + valueAt(times[i]!)) / 2) * (time - times[i]!));
   return sum(areas) / (end - start);
 }
 
@@ -41,7 +43,13 @@ function valueOf(aggregator: Exclude<Aggregator, "twa" | "last">, samples: Sampl
   const squares = sum(values.map((value) => (value - sum(values) / length) ** 2));
   const variance = length === 1 ? 0 : squares / (aggregator.endsWith(".s") ? length - 1 : length);
   const [min, max] = [Math.min(...values), Math.max(...values)];
-  const others: Record<string, number> = { min, max, range: max - min, avg: sum(values) / length, first: values[0]! };
+  const others: Record<string, number> = {
+    min,
+    max,
+    range: max - min,
+    avg: sum(values) / length,
+    first: values[0]!,
+  };
   return others[aggregator] ?? (aggregator.startsWith("std") ? Math.sqrt(variance) : variance);
 }
 
@@ -55,7 +63,8 @@ export function aggregate(samples: Sample[], buckets: Buckets, from = 0, to = In
   for (let start = bucketStart(buckets, first); first <= last && start <= last; start += size) {
     const isEarly = ([time]: Sample): boolean => time < start + size && time <= to;
     const inside = samples.filter((sample) => sample[0] >= Math.max(start, from) && isEarly(sample));
-    const isUsed = (sample: Sample): boolean => aggregator === "countall" || isNumber(sample) !== (aggregator === "countnan");
+    const isUsed = (sample: Sample): boolean =>
+      aggregator === "countall" || isNumber(sample) !== (aggregator === "countnan");
     if (!fillsEmpty && !inside.some(isUsed)) continue;
     let value: number;
     if (aggregator === "last") value = numbers.findLast(isEarly)?.[1] ?? NaN;

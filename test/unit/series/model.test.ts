@@ -69,7 +69,9 @@ test("a range equals its definition", () =>
           [" FILTER_BY_VALUE -50 50", all.filter(([, value]) => Math.abs(value) <= 50)],
           [` FILTER_BY_TS ${[99_999, ...times].join(" ")}`, all.filter(([time]) => times.includes(time))],
         ]);
-        const buckets = random.chance(0.8) ? { ...drawBuckets(random), fillsEmpty: random.chance(0.5) } : undefined;
+        const buckets = random.chance(0.8)
+          ? { ...drawBuckets(random), fillsEmpty: random.chance(0.5) }
+          : undefined;
         const rows =
           buckets === undefined
             ? samples.filter(([time]) => time >= from && time <= to).map((sample) => [...sample])
@@ -141,7 +143,9 @@ test("a filter finds the series of its database with matching labels, after any 
         engine.create(key, `LABELS ${Object.entries(drawn).flat().join(" ")}`);
         model.set(key, drawn);
       } else if (key !== other) {
-        const rest = { RENAME: [other], COPY: [other, "REPLACE"], MOVE: [1], DEL: [], SET: ["text"] }[action]!;
+        const rest = { RENAME: [other], COPY: [other, "REPLACE"], MOVE: [1], DEL: [], SET: ["text"] }[
+          action
+        ]!;
         if (engine.reply(action, key, ...rest) === 0) continue;
         if (action !== "COPY") model.delete(key);
         if (action === "RENAME" || action === "COPY") model.set(other, labels);
@@ -155,6 +159,8 @@ test("a filter finds the series of its database with matching labels, after any 
         [`rack!=${rack}`, (value) => value !== rack],
       ]);
       const expected = [...model].filter(([, its]) => sites.includes(its["site"]!) && passes(its["rack"]));
-      expect(engine.matching(`site=(${sites.join()})`, filter)).toEqual(expected.map(([name]) => name).toSorted());
+      expect(engine.matching(`site=(${sites.join()})`, filter)).toEqual(
+        expected.map(([name]) => name).toSorted(),
+      );
     }
   }));

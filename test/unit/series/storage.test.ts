@@ -34,14 +34,19 @@ test("steps at the edges of each time code, and any bits of a value, are read ba
     }
     engine.must("TS.MADD", "k", String(MAX_TIME), 1);
     expect(engine.range("k")).toEqual([...expected, [2 ** 63, 1]]);
-    expect(engine.range("k", `- + AGGREGATION count ${MAX_TIME}`).map(([, count]) => count)).toEqual([expected.length, 1]);
+    expect(engine.range("k", `- + AGGREGATION count ${MAX_TIME}`).map(([, count]) => count)).toEqual([
+      expected.length,
+      1,
+    ]);
   }));
 
 test("retention frees whole chunks, and hides the expired samples of the first one", () => {
   const engine = new SeriesEngine();
   engine.create("k", "RETENTION 100 CHUNK_SIZE 256");
   engine.must("TS.MADD", ...samplesOf("k", 5000));
-  expect(engine.range("k").map(([time]) => time)).toEqual(Array.from({ length: 11 }, (_, i) => 49_890 + 10 * i));
+  expect(engine.range("k").map(([time]) => time)).toEqual(
+    Array.from({ length: 11 }, (_, i) => 49_890 + 10 * i),
+  );
   expect(engine.dump("k").length).toBeLessThan(1000);
 });
 
@@ -92,7 +97,8 @@ test("mutated payloads neither trap nor leak", () =>
       let loaded = 0;
       for (let i = 0; i < repetitions(1500, 100_000); i++) {
         const input = payload(mutated(random, random.pick(inputs), random.pick(inputs)));
-        if (engine.reply("RESTORE", "k", 0, input, "REPLACE") !== "OK" || engine.entry("k") === undefined) continue;
+        if (engine.reply("RESTORE", "k", 0, input, "REPLACE") !== "OK" || engine.entry("k") === undefined)
+          continue;
         loaded++;
         engine.must("RESTORE", "twa", 0, destination, "REPLACE");
         engine.must("TS.MADD", "k", 45, 1, "k", 290, 2, "k", 400, 3);
@@ -128,7 +134,10 @@ test.each<Argument[]>([
     }
     engine.must("TS.MADD", ...samplesOf("k", 60));
   };
-  const state = (): unknown => [["k", "twa", "sum", "other"].map((key) => engine.digest(key)), engine.matching("site=oslo")];
+  const state = (): unknown => [
+    ["k", "twa", "sum", "other"].map((key) => engine.digest(key)),
+    engine.matching("site=oslo"),
+  ];
   setUp();
   const before = state();
   engine.must(...request);

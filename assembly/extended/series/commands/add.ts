@@ -9,8 +9,6 @@ import {
   RECORDED,
   REFUSED_ARITY,
   REFUSED_OUT_OF_MEMORY,
-  STATE_DB,
-  STATE_PINS_DATABASES,
 } from "../../../abi";
 import { slotOf } from "../../../base/crc16";
 import { parseDouble, parsedDouble } from "../../../base/double";
@@ -26,7 +24,7 @@ import { MAX_LINE_BYTES, Reply, replyArray, replyError, replyInteger } from "../
 import { Change, applyRules } from "../compaction";
 import { putSample, removeSamples } from "../edit";
 import { Journal } from "../journal";
-import { destinationOf, sourceOf } from "../links";
+import { destinationOf, hasCrossSlotRule, sourceOf } from "../links";
 import { NO_BUCKET, Policy, Series } from "../series";
 import {
   INVALID_TIME,
@@ -54,13 +52,6 @@ const enum Outcome {
   Expired,
   Duplicate,
   CrossSlot,
-}
-
-let areSlotsBound: bool = false;
-
-/** Call with true once other nodes may own slots. */
-export function seriesBindSlots(isBound: bool): void {
-  areSlotsBound = isBound;
 }
 
 /** TS.ADD key timestamp value [ON_DUPLICATE policy] [option ...] */
@@ -218,16 +209,6 @@ function errorOf(outcome: Outcome): string {
     : outcome == Outcome.Duplicate
       ? DUPLICATE
       : CROSS_SLOT_RULE;
-}
-
-/** Such a rule is older than the cluster, or was imported. It would end silently once its keys are on different nodes. */
-function hasCrossSlotRule(series: Series): bool {
-  if (series.rules == null || !areSlotsBound || isReplayed()) return false;
-  if (load<u32>(STATE_DB) != 0 && load<u32>(STATE_PINS_DATABASES) != 0) return false;
-  const slot = slotOf(series.head.key().ptr(), series.head.key().length);
-  for (let rule = series.rules; rule != null; rule = rule!.next)
-    if (slotOf(rule.key().ptr(), rule.key().length) != slot) return true;
-  return false;
 }
 
 /** TS.DEL key fromTimestamp toTimestamp */

@@ -18,7 +18,7 @@ import {
 } from "../../../wire/reply";
 import { latestOf } from "../compaction";
 import { Head, Text } from "../head";
-import { destinationOf, sourceOf } from "../links";
+import { isVisible, sourceOf } from "../links";
 import { Samples } from "../samples";
 import { Policy, Series } from "../series";
 import { seriesWriteRows } from "../text";
@@ -132,11 +132,10 @@ function replyLinks(series: Series): void {
   if (sourceOf(series, false) == null) replyNull();
   else replyText(series.source!.key());
   let count: u32 = 0;
-  for (let rule = series.rules; rule != null; rule = rule!.next)
-    count += u32(destinationOf(series, rule, false) != 0);
+  for (let rule = series.rules; rule != null; rule = rule!.next) count += u32(isVisible(series, rule));
   replyPairs("rules", count);
   for (let rule = series.rules; rule != null; rule = rule!.next) {
-    if (destinationOf(series, rule, false) == 0) continue;
+    if (!isVisible(series, rule)) continue;
     if (!isResp3()) replyArray(4);
     replyText(rule.key());
     if (isResp3()) replyArray(3);

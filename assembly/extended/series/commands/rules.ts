@@ -1,16 +1,30 @@
-// Adds and removes a rule, for the handlers of TS.CREATERULE and TS.DELETERULE. Both take the entries of series, and
-// return 1 or a refusal.
+// Adds and removes a rule, for the handlers of TS.CREATERULE and TS.DELETERULE. `from` and `to` are the entries of
+// series. Both functions return 1 or a refusal.
 import { REFUSED_OUT_OF_MEMORY } from "../../../abi";
+import { isReplayed } from "../../../base/replay";
 import { recordOf } from "../../../kinds/extended";
 import { Cause, refuse } from "../../../wire/refusal";
+import { Text } from "../head";
 import { Journal } from "../journal";
-import { createRule, pruneRules, removeRule, setCell, setSource, sourceOf } from "../links";
-import { MAX_RULES, Series } from "../series";
+import {
+  createRule,
+  destinationOf,
+  hasCrossSlotRule,
+  isVisible,
+  pruneRules,
+  removeRule,
+  setCell,
+  setSource,
+  sourceOf,
+} from "../links";
+import { MAX_RULES, Rule, Series } from "../series";
 import { Aggregator } from "../summary";
+import { CROSS_SLOT_RULE } from "./errors";
 
 export function seriesLink(from: usize, to: usize, aggregator: Aggregator, size: u64, alignment: u64): i32 {
   const source = recordOf<Series>(from);
   const destination = recordOf<Series>(to);
+  if (hasCrossSlotRule(source) || hasCrossSlotRule(destination)) return refuse(CROSS_SLOT_RULE);
   const isPruned = pruneRules(source) && pruneRules(destination);
   const status = isPruned ? checkLink(source, destination) : REFUSED_OUT_OF_MEMORY;
   const rule = status == 0 ? createRule(destination.head.key()) : null;
@@ -37,13 +51,14 @@ function checkLink(source: Series, destination: Series): i32 {
   return 0;
 }
 
-/** @param to 0 if the destination is not a series */
-export function seriesUnlink(from: usize, to: usize): i32 {
+/** @param key the destination's key, as a text (head.ts) */
+export function seriesUnlink(from: usize, key: usize): i32 {
   const source = recordOf<Series>(from);
-  const destination = Series.of(to);
-  if (destination == null || sourceOf(destination, true) != source)
+  const cell = source.cellOfRule(changetype<Text>(key));
+  const rule = load<Rule | null>(cell);
+  if (rule == null || !(isVisible(source, rule) || isReplayed()))
     return refuse("ERR TSDB: compaction rule does not exist");
-  const isRemoved =
-    removeRule(source, source.cellOfRule(destination.head.key())) && setSource(destination, null);
+  const destination = Series.of(destinationOf(source, rule, true));
+  const isRemoved = removeRule(source, cell) && (destination == null || setSource(destination, null));
   return Journal.end(isRemoved) ? 1 : REFUSED_OUT_OF_MEMORY;
 }
