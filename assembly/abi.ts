@@ -65,6 +65,11 @@ export const STATE_ZSET_MAX_VALUE = 192;
 export const STATE_EVENTS_WANTED = 200;
 /** u32: hll-sparse-max-bytes. */
 export const STATE_HLL_SPARSE_MAX_BYTES = 204;
+/** u32 each: stream-idmp-duration and stream-idmp-maxsize. 0 means Redis's default. */
+export const STATE_STREAM_IDMP_DURATION = 208;
+export const STATE_STREAM_IDMP_MAXSIZE = 212;
+/** u32: the number of blocked clients that wait for an existing list to grow. */
+export const STATE_GROWTH_WAITERS = 216;
 /**
  * u32: non-zero if the access clock is an LFU counter (table/frequency.ts) instead of the last access time.
  */
@@ -413,9 +418,25 @@ export const REFUSED_NEGATIVE_MIN_IDLE = -610;
 export const REFUSED_UNBALANCED_GROUP = -611;
 export const REFUSED_GROUP_NEWEST = -612;
 export const REFUSED_SETID_BELOW_DELETED = -613;
-export const REFUSED_IDEMPOTENCE = -614;
 export const REFUSED_TIMEOUT_RANGE = -615;
 export const REFUSED_NACK_OPTION = -616;
+export const REFUSED_IDMP_TWICE = -617;
+export const REFUSED_IDMP_GIVEN_ID = -618;
+export const REFUSED_IDMP_AUTO_PID = -619;
+export const REFUSED_IDMP_PID = -620;
+export const REFUSED_IDMP_IID = -621;
+export const REFUSED_IDMP_NO_SETTING = -622;
+export const REFUSED_IDMP_DURATION = -623;
+export const REFUSED_IDMP_DURATION_TWICE = -624;
+export const REFUSED_IDMP_MAXSIZE = -625;
+export const REFUSED_IDMP_MAXSIZE_TWICE = -626;
+export const REFUSED_IDMP_RECORD_PID = -627;
+export const REFUSED_IDMP_RECORD_IID = -628;
+export const REFUSED_IDMP_NO_ENTRY = -629;
+export const REFUSED_IDMP_CONFLICT = -630;
+export const REFUSED_READ_MAXCOUNT = -631;
+export const REFUSED_READ_MAXSIZE = -632;
+export const REFUSED_READ_MAXCOUNT_BELOW_COUNT = -633;
 
 // --- Sizes -------------------------------------------------------------------------------------------------
 export const SLOT_COUNT = 16384;

@@ -143,6 +143,7 @@ export { lpos } from "./list/pos";
 export { lindex, lrange } from "./list/read";
 export { linsert, lrem, lset, ltrim } from "./list/write";
 export { blmove, brpoplpush, lmove, lmpop, rpoplpush } from "./list/move";
+export { listLength, lmovem } from "./list/movemany";
 export { zadd, zincrby, zrem } from "./zset/zsets";
 export { zcard, zcount, zlexcount, zmscore, zrank, zrevrank, zscore } from "./zset/read";
 export {
@@ -162,11 +163,22 @@ export { zrandmember } from "./zset/random";
 export { zdiff, zdiffstore, zinter, zintercard, zinterstore, zunion, zunionstore } from "./zset/operations";
 export { zscan } from "./zset/scan";
 export { sadd, scard, sismember, smembers, smismember, smove, srem } from "./set/sets";
-export { sdiff, sdiffstore, sinter, sintercard, sinterstore, sunion, sunionstore } from "./set/operations";
+export {
+  sdiff,
+  sdiffstore,
+  sinter,
+  sdiffcard,
+  sunioncard,
+  sintercard,
+  sinterstore,
+  sunion,
+  sunionstore,
+} from "./set/operations";
 export { srandmember } from "./set/random";
 export { spop } from "./set/pop";
 export { sscan } from "./set/scan";
-export { xadd, xdel, xidempotence, xsetid, xtrim } from "./stream/change";
+export { xadd, xdel, xsetid, xtrim } from "./stream/change";
+export { hashFields, idempotentWriteCount, xcfgset, xidmprecord } from "./stream/idempotence";
 export { xackdel, xdelex } from "./stream/delete";
 export { nackCount, xnack } from "./stream/nack";
 export { xlen, xrange, xrevrange } from "./stream/range";

@@ -3,15 +3,15 @@
 import { multiply, productHigh } from "./wide";
 
 const PRIME32_1: u64 = 0x9e3779b1;
-const PRIME32_2: u64 = 0x85ebca77;
+export const PRIME32_2: u64 = 0x85ebca77;
 const PRIME32_3: u64 = 0xc2b2ae3d;
-const PRIME64_1: u64 = 0x9e3779b185ebca87;
-const PRIME64_2: u64 = 0xc2b2ae3d27d4eb4f;
+export const PRIME64_1: u64 = 0x9e3779b185ebca87;
+export const PRIME64_2: u64 = 0xc2b2ae3d27d4eb4f;
 const PRIME64_3: u64 = 0x165667b19e3779f9;
-const PRIME64_4: u64 = 0x85ebca77c2b2ae63;
+export const PRIME64_4: u64 = 0x85ebca77c2b2ae63;
 const PRIME64_5: u64 = 0x27d4eb2f165667c5;
 const PRIME_MX1: u64 = 0x165667919e3779f9;
-const PRIME_MX2: u64 = 0x9fb21c651e98df25;
+export const PRIME_MX2: u64 = 0x9fb21c651e98df25;
 
 const SECRET_BYTES: u32 = 192;
 const SECRET: usize = memory.data<u8>([
@@ -83,7 +83,7 @@ function hashUpTo240(input: usize, length: u32): u64 {
   return avalanche(sum + mix(input + length - 16, 119));
 }
 
-function hashLong(input: usize, length: u32): u64 {
+export function hashLong(input: usize, length: u32): u64 {
   memory.copy(ACCUMULATORS, INITIAL_ACCUMULATORS, STRIPE_BYTES);
   // The last stripe ends with the input, so it may overlap the stripe before it.
   const leadingStripes = (length - 1) / STRIPE_BYTES;
@@ -93,8 +93,13 @@ function hashLong(input: usize, length: u32): u64 {
     if (inBlock == STRIPES_PER_BLOCK - 1) scramble();
   }
   accumulate(input + length - STRIPE_BYTES, SECRET_BYTES - STRIPE_BYTES - 7);
-  let sum = PRIME64_1 * length;
-  for (let at: u32 = 0; at < STRIPE_BYTES; at += 16) sum += mix(ACCUMULATORS + at, at + 11);
+  return mergeAccumulators(PRIME64_1 * length, 11);
+}
+
+/** Reduces the accumulators of the last `hashLong` to 64 bits. */
+export function mergeAccumulators(start: u64, secretOffset: u32): u64 {
+  let sum = start;
+  for (let at: u32 = 0; at < STRIPE_BYTES; at += 16) sum += mix(ACCUMULATORS + at, at + secretOffset);
   return avalanche(sum);
 }
 
@@ -119,12 +124,12 @@ function scramble(): void {
 }
 
 /** Mixes 16 bytes of data with 16 bytes of the secret. */
-function mix(data: usize, secretOffset: u32): u64 {
+export function mix(data: usize, secretOffset: u32): u64 {
   const secret = SECRET + secretOffset;
   return foldedProduct(load<u64>(data) ^ load<u64>(secret), load<u64>(data, 8) ^ load<u64>(secret, 8));
 }
 
-function secretPair(offset: u32): u64 {
+export function secretPair(offset: u32): u64 {
   return load<u64>(SECRET + offset) ^ load<u64>(SECRET + offset, 8);
 }
 
@@ -137,7 +142,7 @@ function productOfHalves(value: u64): u64 {
   return (value & 0xffffffff) * (value >> 32);
 }
 
-function avalanche(value: u64): u64 {
+export function avalanche(value: u64): u64 {
   const mixed = (value ^ (value >> 37)) * PRIME_MX1;
   return mixed ^ (mixed >> 32);
 }

@@ -21,6 +21,7 @@ import {
   nextCell,
 } from "../entrylog/idtree";
 import { Name, Names } from "../entrylog/names";
+import { Idempotence, Message } from "../entrylog/producers";
 import { Consumer, Group, Pending, Stream } from "../entrylog/stream";
 import { Listpack } from "../formats/listpack";
 import { sizeOf } from "../heap/heap";
@@ -37,6 +38,7 @@ export function checkStream(stream: usize): void {
   checkIds(index);
   assert(Stream.length(stream) == <u64>weight, "a stream's length differs from the total in its index");
   checkNames(Stream.groups(stream));
+  if (Stream.idempotence(stream) != 0) checkProducers(Idempotence.of(stream)!);
   for (let cell = endCell(index, true); cell != 0; cell = nextCell(index)) {
     const lp = <usize>load<u32>(cell, ID_BYTES);
     assertBlock(lp);
@@ -167,4 +169,17 @@ function checkPending(stream: usize, group: usize, cell: usize): void {
     queued != 0 && IdCell.is(Queued.id(queued), ms, seq),
     "a pending ID is missing from the claim order",
   );
+}
+
+function checkProducers(state: Idempotence): void {
+  assertBlock(changetype<usize>(state));
+  checkNames(state.producers);
+  for (let i: u32 = 0; i < Names.count(state.producers); i++) {
+    const producer = state.producerAt(i);
+    checkNames(producer.messages);
+    let linked: u32 = 0;
+    for (let at: Message | null = producer.oldest; at != null; at = at!.next) linked++;
+    assert(linked == Names.count(producer.messages), "a producer has a message that is not linked");
+    assert(linked <= state.maxMessages, "a producer has more messages than IDMP-MAXSIZE");
+  }
 }

@@ -3,12 +3,13 @@
 // "names" is an array sorted by name (names.ts). A PEL is a pending entries list.
 //
 //   stream (88 bytes):
-//     | index: ID tree, 12 bytes | groups: names, 8 bytes | unordered u16 | plan u16 | length u64 |
+//     | index: ID tree, 12 bytes | groups: names, 8 bytes | unordered u16 | plan u16 | length u32 | idempotence u32 |
 //     | last ID, 16 bytes | first ID, 16 bytes | greatest ID deleted by XDEL, 16 bytes | entries added u64 |
 //
 //     index:      maps the first ID of each listpack to its address and its number of live entries
 //     unordered:  1 if an entry may follow a deleted entry with a greater ID (XSETID can lower the last ID)
 //     plan:       the number of the trim plan (stream/trimplan.ts) that was begun after the last write, or 0
+//     idempotence: the address of the state of idempotent producers (producers.ts), or 0
 //
 //   group (96 bytes plus the name):
 //     | name length u32 | name offset u32 | last delivered ID, 16 bytes | entries read i64 (-1 if unknown) |
@@ -34,14 +35,11 @@ const GROUPS: usize = 12;
 const UNORDERED: usize = 20;
 const PLAN: usize = 22;
 const LENGTH: usize = 24;
+const IDEMPOTENCE: usize = 28;
 const LAST: usize = 32;
 const FIRST: usize = 48;
 const DELETED: usize = 64;
 const ADDED: usize = 80;
-
-/** Redis's default idempotence settings. slotmesh reports and saves them, but does not deduplicate. */
-export const IDMP_SECONDS: u32 = 100;
-export const IDMP_SIZE: u32 = 100;
 
 /** Payload size in bytes of a cell in a group's PEL. */
 export const PENDING: u32 = 28;
@@ -71,10 +69,16 @@ export abstract class Stream {
     store<u16>(stream, <u16>number, PLAN);
   }
   @inline static length(stream: usize): u64 {
-    return load<u64>(stream, LENGTH);
+    return load<u32>(stream, LENGTH);
   }
   @inline static setLength(stream: usize, length: u64): void {
-    store<u64>(stream, length, LENGTH);
+    store<u32>(stream, <u32>length, LENGTH);
+  }
+  @inline static idempotence(stream: usize): usize {
+    return load<u32>(stream, IDEMPOTENCE);
+  }
+  @inline static setIdempotence(stream: usize, state: usize): void {
+    store<u32>(stream, <u32>state, IDEMPOTENCE);
   }
   @inline static lastMs(stream: usize): u64 {
     return load<u64>(stream, LAST);

@@ -170,5 +170,6 @@ export function setList(key: usize, keyLength: u32, elements: usize, bytes: u32)
     if (!pushElement(at + HEAD, size, false)) return REFUSED_OUT_OF_MEMORY;
     at += (HEAD + size + 3) & ~3;
   }
+  if (exists) Events.listGrown(key, keyLength);
   return 1;
 }

@@ -19,6 +19,7 @@ import {
   STATE_DB,
   STATE_EVENTS_WANTED,
   STATE_EVENT_COUNT,
+  STATE_GROWTH_WAITERS,
   STATE_REPLY,
   STATE_REPLY_END,
   STATE_RESULT_LENGTH,
@@ -95,6 +96,10 @@ export abstract class Events {
    */
   @inline static created(entry: usize): void {
     if ((load<u32>(STATE_EVENTS_WANTED) & CREATED) != 0) emitCreated(entry);
+  }
+  /** Reports that an existing list may have more elements. Only BLMOVEM … EXACTLY waits for that. */
+  @inline static listGrown(key: usize, length: u32): void {
+    if (load<u32>(STATE_GROWTH_WAITERS) != 0) Events.emit(EVENT_READY + TYPE_LIST, key, length);
   }
   /**
    * Reports that a value is being deleted or overwritten. This matters only for a stream, because clients

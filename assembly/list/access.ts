@@ -66,6 +66,7 @@ export function replyOne(at: usize): bool {
 /** Fires the `lpush` or `rpush` event. */
 export function notifyPush(key: usize, keyLength: u32, atFront: bool): void {
   Events.changed(atFront ? EVENT_LPUSH : EVENT_RPUSH, key, keyLength);
+  Events.listGrown(key, keyLength);
 }
 
 /**

@@ -88,7 +88,7 @@ function move(fromFront: bool, toFront: bool): i32 {
   return 1;
 }
 
-function isSameKey(): bool {
+export function isSameKey(): bool {
   return Args.length(1) == Args.length(2) && equal(Args.ptr(1), Args.ptr(2), Args.length(1));
 }
 

@@ -46,7 +46,7 @@ export function lrange(): i32 {
  * Replies with an array of `count` elements, starting at index `start`. Returns false if out of memory,
  * possibly after a partial reply.
  */
-function replyRange(start: u32, count: u32): bool {
+export function replyRange(start: u32, count: u32): bool {
   if (!Reply.reserve(MAX_LINE_BYTES)) return false;
   replyArray(count);
   seekChunk(start);

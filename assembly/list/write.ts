@@ -118,6 +118,7 @@ export function linsert(): i32 {
   }
   if (!insertAtPivot(Args.ptr(4), Args.length(4), after)) return REFUSED_OUT_OF_MEMORY;
   Events.changed(EVENT_LINSERT, Args.ptr(1), Args.length(1));
+  Events.listGrown(Args.ptr(1), Args.length(1));
   replyInteger(List.count());
   return 1;
 }

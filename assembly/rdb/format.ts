@@ -9,6 +9,8 @@ export const RDB_VERSION = 10;
 export const RDB_VERSION_SHARED = 11;
 /** Redis 7.4: adds hashes with expiring fields. */
 export const RDB_VERSION_FIELD_EXPIRY = 12;
+/** Redis 8.6: adds the idempotent producers of streams. */
+export const RDB_VERSION_PRODUCERS = 13;
 /** Redis 8.8: adds pending stream entries without a consumer (XNACK). slotmesh writes no newer version. */
 export const RDB_VERSION_NEWEST = 14;
 /** Redis 8.10: adds hash templates. slotmesh only reads this version. */

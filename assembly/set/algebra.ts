@@ -51,18 +51,19 @@ function isInAll(own: usize): bool {
   return true;
 }
 
-/** Adds the members of all sets to the set under construction. Returns false if out of memory. */
-export function unite(): bool {
+/** Adds the members of all sets to the set under construction, until it has `limit`. Returns false if out of memory. */
+export function unite(limit: u32 = u32.MAX_VALUE): bool {
   for (let i: u32 = 0; i < Sets.count(); i++) {
-    if (!addAll(Sets.at(i))) return false;
+    if (!addAll(Sets.at(i), limit)) return false;
   }
   return true;
 }
 
-function addAll(set: usize): bool {
+function addAll(set: usize, limit: u32 = u32.MAX_VALUE): bool {
   if (set == 0) return true;
   const areNew = SetBuild.count() == 0;
   for (let position = SetWalk.first(set); position != 0; position = SetWalk.next(set, position)) {
+    if (SetBuild.count() == limit) break;
     if (!SetBuild.add(areNew)) return false;
   }
   return true;
@@ -73,14 +74,15 @@ export function isFirstSmall(): bool {
   return (<u64>Sets.size(0) * Sets.present()) >> 1 <= Sets.total();
 }
 
-/** Emits the members of the first set that no other set contains. Returns false if out of memory. */
-export function subtractEach(to: u32): bool {
+/** Emits up to `limit` members of the first set that no other set contains. Returns false if out of memory. */
+export function subtractEach(to: u32, limit: u32 = u32.MAX_VALUE): bool {
   foundMembers = 0;
   const first = Sets.at(0);
   if (first == 0) return true;
   Sets.prepareLookups(first);
   for (let position = SetWalk.first(first); position != 0; position = SetWalk.next(first, position)) {
     if (!isInOthers() && !emitMember(to)) return false;
+    if (foundMembers == limit) break;
   }
   return true;
 }

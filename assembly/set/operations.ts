@@ -1,4 +1,4 @@
-// SINTER, SUNION, SDIFF, their STORE variants, and SINTERCARD. The algorithms are in algebra.ts.
+// SINTER, SUNION, SDIFF, and their STORE and CARD variants. The algorithms are in algebra.ts.
 import {
   ENCODING_INTSET,
   ENCODING_LISTPACK,
@@ -185,20 +185,47 @@ function storeEmpty(): i32 {
 
 /** SINTERCARD numkeys key … [LIMIT limit] */
 export function sintercard(): i32 {
+  return replyCardinality(INTERSECTION);
+}
+
+/** SDIFFCARD numkeys key … [LIMIT limit] */
+export function sdiffcard(): i32 {
+  return replyCardinality(DIFFERENCE);
+}
+
+/** SUNIONCARD numkeys key … [APPROX] [LIMIT limit]. The result is exact with APPROX too. */
+export function sunioncard(): i32 {
+  return replyCardinality(UNION);
+}
+
+function replyCardinality(operation: u32): i32 {
   if (!parse(Args.ptr(1), Args.length(1)) || parsedInteger < 1) return REFUSED_NUMKEYS_NOT_POSITIVE;
   if (parsedInteger > <i64>(Args.count() - 2)) return REFUSED_NUMKEYS_TOO_MANY;
   const number = <u32>parsedInteger;
-  let limit: i64 = 0;
-  for (let i = number + 2; i < Args.count(); i += 2) {
-    if (!isWord(i, "LIMIT") || i + 1 == Args.count()) return REFUSED_SYNTAX;
-    if (!parse(Args.ptr(i + 1), Args.length(i + 1)) || parsedInteger < 0) return REFUSED_NEGATIVE_LIMIT;
-    limit = parsedInteger;
+  let limit = u32.MAX_VALUE;
+  for (let i = number + 2; i < Args.count(); i++) {
+    if (operation == UNION && isWord(i, "APPROX")) continue;
+    if (!isWord(i, "LIMIT") || ++i == Args.count()) return REFUSED_SYNTAX;
+    if (!parse(Args.ptr(i), Args.length(i)) || parsedInteger < 0) return REFUSED_NEGATIVE_LIMIT;
+    limit = parsedInteger == 0 ? u32.MAX_VALUE : <u32>min(parsedInteger, <i64>u32.MAX_VALUE);
   }
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const refused = gatherSets(2, number);
   if (refused < 0) return refused;
-  assert(intersect(INTO_NOTHING, <u32>min(limit, <i64>u32.MAX_VALUE)));
+  const count = countResult(operation, limit);
   Sets.end();
-  replyInteger(foundMembers);
+  if (count < 0) return REFUSED_OUT_OF_MEMORY;
+  replyInteger(count);
   return 0;
+}
+
+/** Counts up to `limit` members of an operation's result. Returns -1 if out of memory. */
+function countResult(operation: u32, limit: u32): i64 {
+  if (operation == INTERSECTION) return intersect(INTO_NOTHING, limit) ? <i64>foundMembers : -1;
+  if (operation == DIFFERENCE && isFirstSmall())
+    return subtractEach(INTO_NOTHING, limit) ? <i64>foundMembers : -1;
+  if (!SetBuild.begin(ENCODING_RECORD) || !(operation == UNION ? unite(limit) : subtractAll())) return -1;
+  const count = min(SetBuild.count(), limit);
+  SetBuild.drop();
+  return count;
 }

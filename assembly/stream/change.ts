@@ -9,7 +9,6 @@ import {
   RECORDED,
   REFUSED_ARITY,
   REFUSED_ENTRY_TOO_LONG,
-  REFUSED_IDEMPOTENCE,
   REFUSED_ID_EXHAUSTED,
   REFUSED_ID_NOT_GREATER,
   REFUSED_ID_ZERO,
@@ -32,6 +31,7 @@ import { MAX_PACK_BYTES, appendEntry, resetLastId } from "../entrylog/append";
 import { dropTimeIndexes } from "../entrylog/claimorder";
 import { Found, seekNewest } from "../entrylog/cursor";
 import { isIdBefore } from "../entrylog/idtree";
+import { Idempotence, Message } from "../entrylog/producers";
 import { removeEntry } from "../entrylog/remove";
 import { STREAM_BYTES, Stream } from "../entrylog/stream";
 import { Events } from "../keyspace/events";
@@ -41,8 +41,9 @@ import { Entry } from "../table/entry";
 import { Args, isWord } from "../wire/args";
 import { Record } from "../wire/record";
 import { MAX_LINE_BYTES, Reply, replyBulk, replyInteger, replyNull, replyOk } from "../wire/reply";
-import { ID_ROOM, openToWrite, renderId, openedStream, writesLikeRedis8 } from "./access";
+import { ID_ROOM, openToWrite, renderId, replyId, openedStream, writesLikeRedis8 } from "./access";
 import { areIds, parsedMs, parsedSeq, readId, rereadId } from "./id";
+import { Submission } from "./idempotence";
 import { trimByPolicy } from "./policytrim";
 import { appendArgument, appendId } from "./propagate";
 import {
@@ -61,7 +62,7 @@ let newSeq: u64 = 0;
 /** The new ID as text, for the reply and for propagation. */
 const NEW_ID: usize = memory.data(48);
 
-/** XADD key [NOMKSTREAM] [KEEPREF|DELREF|ACKED] [MAXLEN|MINID [=|~] threshold [LIMIT count]] *|id field value [field value ...] */
+/** XADD key [NOMKSTREAM] [KEEPREF|DELREF|ACKED] [IDMPAUTO pid|IDMP pid iid] [MAXLEN|MINID [=|~] threshold [LIMIT count]] *|id field value [field value ...] */
 export function xadd(): i32 {
   const idAt = readTrimming(true);
   if (idAt < 0) return idAt;
@@ -78,11 +79,13 @@ export function xadd(): i32 {
   const refused = openToWrite();
   if (refused < 0) return refused;
   if (!Reply.reserve(ID_ROOM)) return REFUSED_OUT_OF_MEMORY;
-  // Redis also propagates an XADD that it has rejected as a duplicate. Only then is the ID still `*`.
-  const isDuplicate = Trimming.isIdempotent && !Trimming.hasId;
-  if (isDuplicate || (openedStream == 0 && Trimming.hasNoMkStream)) {
+  if (openedStream == 0 && Trimming.hasNoMkStream) {
     replyNull();
     return 0;
+  }
+  if (Trimming.idempotenceAt != 0) {
+    const status = rejectDuplicate(first, ms, seq);
+    if (status != IS_NEW) return status;
   }
   const chosen = chooseId(openedStream, ms, seq);
   if (chosen < 0) return chosen;
@@ -92,7 +95,7 @@ export function xadd(): i32 {
   const isNew = openedStream == 0;
   const to = isNew ? createStream(Args.slot(), Args.ptr(1), Args.length(1)) : openedStream;
   if (to == 0) return REFUSED_OUT_OF_MEMORY;
-  if (!appendEntry(to, newMs, newSeq, first, (count - first) >> 1, <u32>bytes)) {
+  if (!addEntry(to, first, <u32>bytes)) {
     if (isNew) removeStream(Args.slot(), Args.ptr(1), Args.length(1));
     return REFUSED_OUT_OF_MEMORY;
   }
@@ -100,7 +103,7 @@ export function xadd(): i32 {
   replyBulk(NEW_ID, idLength);
   Events.changed(EVENT_XADD, Args.ptr(1), Args.length(1));
   const byPolicy = trimsByPolicy();
-  if (byPolicy) propagatePlainAdd(first);
+  if (byPolicy) propagateUntrimmed(first, newMs, newSeq);
   if ((byPolicy ? trimByPolicy(to) : trim(to)) != 0) Events.changed(EVENT_XTRIM, Args.ptr(1), Args.length(1));
   if (!isNew) Events.emit(EVENT_READY + TYPE_STREAM, Args.ptr(1), Args.length(1));
   if (!isRewritten) return 1;
@@ -108,21 +111,62 @@ export function xadd(): i32 {
   return RECORDED + 1;
 }
 
-/** Propagates the new entry without the request's options. Its fields start at argument `first`. */
-function propagatePlainAdd(first: u32): void {
-  Record.request(3 + Args.count() - first);
-  Record.text("XADD");
-  appendArgument(1);
-  appendId(newMs, newSeq);
-  for (let i = first; i < Args.count(); i++) appendArgument(i);
+/** Adds the entry, and the record of its message if the request names one. Returns false if out of memory. */
+function addEntry(to: usize, first: u32, bytes: u32): bool {
+  const isIdempotent = Trimming.idempotenceAt != 0;
+  if (isIdempotent && !Submission.reserve(to)) return false;
+  const isAdded = appendEntry(to, newMs, newSeq, first, (Args.count() - first) >> 1, bytes);
+  if (isIdempotent && isAdded) Submission.commit(to, newMs, newSeq);
+  else if (isIdempotent) Submission.cancel(to);
+  if (Stream.idempotence(to) != 0) Idempotence.of(to)!.sweep();
+  return isAdded;
 }
 
-/** XCFGSET and XIDMPRECORD only affect deduplication. They are ignored when replayed, and refused otherwise. */
-export function xidempotence(): i32 {
-  if (!isReplayed()) return REFUSED_IDEMPOTENCE;
-  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
-  replyOk();
-  return 0;
+/** The result of `rejectDuplicate` if XADD must add the entry. No command returns this value. */
+const IS_NEW: i32 = i32.MIN_VALUE;
+
+/**
+ * Completes an XADD whose message the stream has already, and returns the command's result. The duplicate is
+ * propagated, so that its reply and a later WAIT wait for the original entry to reach the disk and the replicas.
+ * It carries the original ID, because a replica that has forgotten the message would add an entry for `*`.
+ * @param ms the ID in a replayed request
+ */
+function rejectDuplicate(first: u32, ms: u64, seq: u64): i32 {
+  const pidAt = Trimming.idempotenceAt + 1;
+  if (!Trimming.hasContentId) Submission.name(pidAt);
+  else if (!Submission.nameByContent(pidAt, first)) return REFUSED_OUT_OF_MEMORY;
+  const known = Submission.find(openedStream);
+  if (isReplayed()) return isReplayedDuplicate(known, ms, seq) ? countReplayedDuplicate() : IS_NEW;
+  if (known == null) return IS_NEW;
+  if (!reserveResolved()) return REFUSED_OUT_OF_MEMORY;
+  Idempotence.of(openedStream)!.duplicates++;
+  replyId(known.ms, known.seq);
+  propagateUntrimmed(first, known.ms, known.seq);
+  return RECORDED + 1;
+}
+
+/** The master's decision counts, whatever this node remembers. Redis propagates only a duplicate with the ID `*`. */
+function isReplayedDuplicate(known: Message | null, ms: u64, seq: u64): bool {
+  if (!Trimming.hasId || (known != null && known.ms == ms && known.seq == seq)) return true;
+  return openedStream != 0 && !isIdBefore(Stream.lastMs(openedStream), Stream.lastSeq(openedStream), ms, seq);
+}
+
+function countReplayedDuplicate(): i32 {
+  replyNull();
+  if (openedStream == 0 || Stream.idempotence(openedStream) == 0) return 0;
+  Idempotence.of(openedStream)!.duplicates++;
+  return 1;
+}
+
+/** Propagates the request with the given ID, and no option but IDMP or IDMPAUTO. Its fields start at argument `first`. */
+function propagateUntrimmed(first: u32, ms: u64, seq: u64): void {
+  const optionWords: u32 = Trimming.idempotenceAt == 0 ? 0 : Trimming.hasContentId ? 2 : 3;
+  Record.request(3 + optionWords + Args.count() - first);
+  Record.text("XADD");
+  appendArgument(1);
+  for (let i: u32 = 0; i < optionWords; i++) appendArgument(Trimming.idempotenceAt + i);
+  appendId(ms, seq);
+  for (let i = first; i < Args.count(); i++) appendArgument(i);
 }
 
 /**

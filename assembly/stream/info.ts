@@ -12,7 +12,8 @@ import { findGroup } from "../entrylog/groups";
 import { IdCell, IdTree, endCell, findId, nextCell, seekAfter } from "../entrylog/idtree";
 import { UNKNOWN, computeLag, computedLag } from "../entrylog/lag";
 import { Name, Names } from "../entrylog/names";
-import { Consumer, Group, IDMP_SECONDS, IDMP_SIZE, NEVER_ACTIVE, Pending, Stream } from "../entrylog/stream";
+import { Idempotence, defaultDurationSeconds, defaultMaxMessages } from "../entrylog/producers";
+import { Consumer, Group, NEVER_ACTIVE, Pending, Stream } from "../entrylog/stream";
 import { Args, isWord } from "../wire/args";
 import { isCompat8 } from "../wire/compat";
 import { NOT_OPEN, closeWithArray, openReply } from "../wire/deferred";
@@ -246,13 +247,23 @@ function replyCommonFields(moreFields: u32): void {
   replyField("entries-added", Stream.added(openedStream));
   replyBulkText("recorded-first-entry-id");
   replyId(Stream.firstMs(openedStream), Stream.firstSeq(openedStream));
-  if (!isCompat8()) return;
-  replyField("idmp-duration", IDMP_SECONDS);
-  replyField("idmp-maxsize", IDMP_SIZE);
-  replyField("pids-tracked", 0);
-  replyField("iids-tracked", 0);
-  replyField("iids-added", 0);
-  replyField("iids-duplicates", 0);
+  if (isCompat8()) replyIdempotence(Idempotence.of(openedStream));
+}
+
+function replyIdempotence(state: Idempotence | null): void {
+  let producers: u32 = 0;
+  let messages: u32 = 0;
+  for (let i: u32 = 0; state != null && i < Names.count(state.producers); i++) {
+    const live = state.countLive(state.producerAt(i));
+    producers += u32(live != 0);
+    messages += live;
+  }
+  replyField("idmp-duration", state == null ? defaultDurationSeconds() : state.durationSeconds);
+  replyField("idmp-maxsize", state == null ? defaultMaxMessages() : state.maxMessages);
+  replyField("pids-tracked", producers);
+  replyField("iids-tracked", messages);
+  replyField("iids-added", state == null ? 0 : state.added);
+  replyField("iids-duplicates", state == null ? 0 : state.duplicates);
 }
 
 /**

@@ -9,6 +9,9 @@ import {
   REFUSED_OUT_OF_MEMORY,
   REFUSED_READ_CLAIM,
   REFUSED_READ_GROUP,
+  REFUSED_READ_MAXCOUNT,
+  REFUSED_READ_MAXCOUNT_BELOW_COUNT,
+  REFUSED_READ_MAXSIZE,
   REFUSED_READ_NEW,
   REFUSED_READ_NOACK,
   REFUSED_STREAM_ID,
@@ -23,7 +26,7 @@ import {
 } from "../abi";
 import { slotOf } from "../base/crc16";
 import { parse, parsedInteger } from "../base/integers";
-import { Found, beginEntries, seekNewest } from "../entrylog/cursor";
+import { Found, beginEntries, nextEntry, seekNewest } from "../entrylog/cursor";
 import { isIdBefore } from "../entrylog/idtree";
 import { Stream } from "../entrylog/stream";
 import { lookup } from "../keyspace/expiry";
@@ -31,7 +34,7 @@ import { Args, isWord } from "../wire/args";
 import { isCompat8 } from "../wire/compat";
 import { NOT_OPEN, closeWithArray, closeWithMap, openReply } from "../wire/deferred";
 import { MAX_LINE_BYTES, Reply, replyArray, replyBulk, replyNullArray } from "../wire/reply";
-import { open, openToRead, renderId, replyEntries, openedStream } from "./access";
+import { open, openToRead, renderId, replyEntry, openedStream } from "./access";
 import { nowMs } from "./groups";
 import { parsedMs, parsedSeq, readId, readIdText, setId, toNextId } from "./id";
 
@@ -56,8 +59,36 @@ export abstract class ReadOptions {
   static minIdleMs: i64 = -1;
 }
 
+/** Enforces MAXCOUNT and MAXSIZE, which limit the reply over all streams. */
+export abstract class ReadBudget {
+  static maxEntries: u64 = 0;
+  static maxBytes: u64 = 0;
+  private static entries: u64 = 0;
+  /** The size of the entries in the reply. */
+  private static bytes: u64 = 0;
+
+  static reset(): void {
+    ReadBudget.maxEntries = u64.MAX_VALUE;
+    ReadBudget.maxBytes = u64.MAX_VALUE;
+    ReadBudget.entries = 0;
+    ReadBudget.bytes = 0;
+  }
+
+  /** Counts the entry that the reply has gained since the offset `from`. */
+  @inline static spend(from: u32): void {
+    ReadBudget.entries++;
+    ReadBudget.bytes += Reply.written() - from;
+  }
+
+  /** The entry that reaches MAXSIZE is the last one, so a reader always makes progress. */
+  @inline static isSpent(): bool {
+    return ReadBudget.entries >= ReadBudget.maxEntries || ReadBudget.bytes >= ReadBudget.maxBytes;
+  }
+}
+
 /** Parses the options into `ReadOptions`. Returns 0 or a REFUSED_ code. */
 export function parseReadOptions(isGroup: bool): i32 {
+  ReadBudget.reset();
   ReadOptions.count = 0;
   ReadOptions.isBlocking = false;
   ReadOptions.groupAt = 0;
@@ -76,12 +107,20 @@ export function parseReadOptions(isGroup: bool): i32 {
       i++;
       if (!parse(Args.ptr(i), Args.length(i))) return REFUSED_NOT_INTEGER;
       ReadOptions.count = <u64>max(parsedInteger, 0);
+    } else if (more != 0 && isWord(i, "MAXCOUNT")) {
+      i++;
+      if (!parse(Args.ptr(i), Args.length(i)) || parsedInteger <= 0) return REFUSED_READ_MAXCOUNT;
+      ReadBudget.maxEntries = parsedInteger;
+    } else if (more != 0 && isWord(i, "MAXSIZE")) {
+      i++;
+      if (!parse(Args.ptr(i), Args.length(i)) || parsedInteger <= 0) return REFUSED_READ_MAXSIZE;
+      ReadBudget.maxBytes = parsedInteger;
     } else if (more != 0 && isWord(i, "STREAMS")) {
       if ((more & 1) != 0)
         return isGroup && isCompat8() ? REFUSED_UNBALANCED_GROUP : REFUSED_UNBALANCED_STREAMS;
       ReadOptions.keysAt = i + 1;
       ReadOptions.keys = more >> 1;
-      return 0;
+      return ReadBudget.maxEntries < ReadOptions.count ? REFUSED_READ_MAXCOUNT_BELOW_COUNT : 0;
     } else if (more >= 2 && isWord(i, "GROUP")) {
       if (!isGroup) return REFUSED_READ_GROUP;
       ReadOptions.groupAt = i + 1;
@@ -121,7 +160,7 @@ export function reopenKey(index: u32): void {
   assert(open(lookup(slotOf(ptr, length), ptr, length)) == 0);
 }
 
-/** XREAD [COUNT count] [BLOCK milliseconds] STREAMS key [key ...] id [id ...] */
+/** XREAD [COUNT count] [MAXCOUNT count] [MAXSIZE bytes] [BLOCK milliseconds] STREAMS key [key ...] id [id ...] */
 export function xread(): i32 {
   let refused = parseReadOptions(false);
   if (refused < 0) return refused;
@@ -137,7 +176,7 @@ export function xread(): i32 {
   const start = openReply();
   if (start == NOT_OPEN) return REFUSED_OUT_OF_MEMORY;
   let served: u32 = 0;
-  for (let i: u32 = 0; i < keys; i++) {
+  for (let i: u32 = 0; i < keys && !ReadBudget.isSpent(); i++) {
     const idAt = ReadOptions.keysAt + keys + i;
     assert(openKey(i) == 0);
     if (openedStream == 0 || !seekStart(Args.ptr(idAt), Args.length(idAt))) continue;
@@ -197,8 +236,12 @@ function replyStream(keyAt: u32, limit: u64): bool {
   const start = openReply();
   if (start == NOT_OPEN) return false;
   beginEntries(openedStream, parsedMs, parsedSeq, u64.MAX_VALUE, u64.MAX_VALUE, false);
-  const count = replyEntries(limit);
-  if (count == u32.MAX_VALUE) return false;
+  let count: u32 = 0;
+  for (; (limit == 0 || <u64>count < limit) && !ReadBudget.isSpent() && nextEntry(); count++) {
+    const entryAt = Reply.written();
+    if (!replyEntry()) return false;
+    ReadBudget.spend(entryAt);
+  }
   closeWithArray(start, count);
   return true;
 }

@@ -42,6 +42,7 @@ import {
   DOLLAR,
   GREATER,
   PLUS,
+  ReadBudget,
   ReadOptions,
   closeStreams,
   hasEntryAfter,
@@ -54,7 +55,7 @@ import {
   wasBlocked,
 } from "./read";
 
-/** XREADGROUP GROUP group consumer [COUNT count] [BLOCK milliseconds] [CLAIM min-idle-time] [NOACK] STREAMS key [key ...] id [id ...] */
+/** XREADGROUP GROUP group consumer [COUNT count] [MAXCOUNT count] [MAXSIZE bytes] [BLOCK milliseconds] [CLAIM min-idle-time] [NOACK] STREAMS key [key ...] id [id ...] */
 export function xreadgroup(): i32 {
   let refused = parseReadOptions(true);
   if (refused < 0) return refused;
@@ -147,7 +148,7 @@ function replyFor(index: u32): bool {
   // As in Redis, reading the history of one key turns CLAIM off for the later keys too.
   if (!isNew) ReadOptions.minIdleMs = -1;
   const hasNew = isNew && hasMore(group);
-  if (isNew && !hasNew && !mayClaim(group, ReadOptions.minIdleMs))
+  if (ReadBudget.isSpent() || (isNew && !hasNew && !mayClaim(group, ReadOptions.minIdleMs)))
     return !writesLikeRedis8() || IdList.add(index, 0);
   const head = IdList.count;
   if (!IdList.add(index, 0) || !replyKey(keyAt)) return false;
@@ -182,19 +183,23 @@ function nextIdle(group: usize, minIdleMs: i64): usize {
 }
 
 /**
- * Returns true if the number of IDs collected from list index `head` onwards has reached the COUNT option.
+ * Returns true if the number of IDs collected from list index `head` onwards has reached the COUNT option,
+ * or if the reply has reached MAXCOUNT or MAXSIZE.
  */
 function isEnough(head: u32): bool {
-  return ReadOptions.count != 0 && <u64>(IdList.count - head) >= ReadOptions.count;
+  return ReadBudget.isSpent() || (ReadOptions.count != 0 && <u64>(IdList.count - head) >= ReadOptions.count);
 }
 
 /** Collects the current entry and replies with it. Only CLAIM shows the two numbers. */
 function takeEntry(idleMs: i64, deliveries: u64): bool {
   const isClaiming = ReadOptions.minIdleMs >= 0;
+  const entryAt = Reply.written();
   if (!IdList.add(Found.ms, Found.seq) || !replyEntry(isClaiming ? 2 : 0)) return false;
-  if (!isClaiming) return true;
-  replyInteger(idleMs);
-  replyInteger(deliveries);
+  if (isClaiming) {
+    replyInteger(idleMs);
+    replyInteger(deliveries);
+  }
+  ReadBudget.spend(entryAt);
   return true;
 }
 
@@ -244,6 +249,7 @@ function replyPending(group: usize): bool {
   while (cell != 0 && !isEnough(head)) {
     const ms = IdCell.ms(cell);
     const seq = IdCell.seq(cell);
+    const entryAt = Reply.written();
     if (!IdList.add(ms, seq)) return false;
     if (seekEntry(openedStream, ms, seq)) {
       if (!replyEntry()) return false;
@@ -253,6 +259,7 @@ function replyPending(group: usize): bool {
       replyId(ms, seq);
       replyNullArray();
     }
+    ReadBudget.spend(entryAt);
     cell = seekAfter(own, ms, seq);
   }
   return true;

@@ -1,7 +1,11 @@
 // Parses, applies and propagates the trimming options of XADD and XTRIM (MAXLEN or MINID, `=` or `~`, LIMIT).
 // policytrim.ts applies them if DELREF or ACKED is given.
 import {
-  REFUSED_IDEMPOTENCE,
+  REFUSED_IDMP_AUTO_PID,
+  REFUSED_IDMP_GIVEN_ID,
+  REFUSED_IDMP_IID,
+  REFUSED_IDMP_PID,
+  REFUSED_IDMP_TWICE,
   REFUSED_LIMIT_ALONE,
   REFUSED_LIMIT_EXACT,
   REFUSED_NOT_INTEGER,
@@ -55,8 +59,9 @@ export abstract class Trimming {
   /** KEEPREF, DELREF, ACKED or NO_POLICY, and its argument index. */
   static policy: u32 = 0;
   static policyAt: u32 = 0;
-  /** True if a replayed XADD has IDMP or IDMPAUTO. */
-  static isIdempotent: bool = false;
+  /** XADD only: the argument index of IDMP or IDMPAUTO, or 0. `hasContentId` is true for IDMPAUTO. */
+  static idempotenceAt: u32 = 0;
+  static hasContentId: bool = false;
   /**
    * XADD only. `hasNoMkStream` is true if NOMKSTREAM was given. `hasId` is false if the ID is `*`.
    * `hasSequence` is false if the ID has the form `milliseconds-*`.
@@ -88,7 +93,7 @@ export function readTrimming(isAdd: bool): i32 {
   Trimming.hasId = false;
   Trimming.hasSequence = true;
   Trimming.policy = NO_POLICY;
-  Trimming.isIdempotent = false;
+  Trimming.idempotenceAt = 0;
   let hasLimit = false;
   const count = Args.count();
   let i: u32 = 2;
@@ -113,6 +118,7 @@ export function readTrimming(isAdd: bool): i32 {
     } else if (isAdd && isWord(i, "NOMKSTREAM")) {
       Trimming.hasNoMkStream = true;
     } else if (isAdd && readNewId(i)) {
+      if (Trimming.idempotenceAt != 0 && !isReplayed()) return REFUSED_IDMP_GIVEN_ID;
       Trimming.hasId = true;
       Trimming.hasSequence = hasParsedSeq;
       break;
@@ -120,15 +126,23 @@ export function readTrimming(isAdd: bool): i32 {
       Trimming.policy = readPolicy(i);
       Trimming.policyAt = i;
     } else if (isAdd && ((more >= 2 && isWord(i, "IDMP")) || (more != 0 && isWord(i, "IDMPAUTO")))) {
-      if (!isReplayed()) return REFUSED_IDEMPOTENCE;
-      Trimming.isIdempotent = true;
-      i += isWord(i, "IDMP") ? 2 : 1;
+      const refused = readIdempotence(i);
+      if (refused < 0) return refused;
+      i += Trimming.hasContentId ? 1 : 2;
     } else {
       return isAdd ? REFUSED_STREAM_ID : REFUSED_SYNTAX;
     }
   }
   const refused = settleLimit(isAdd, hasLimit);
   return refused < 0 ? refused : <i32>i;
+}
+
+function readIdempotence(argument: u32): i32 {
+  if (Trimming.idempotenceAt != 0) return REFUSED_IDMP_TWICE;
+  Trimming.idempotenceAt = argument;
+  Trimming.hasContentId = isWord(argument, "IDMPAUTO");
+  if (Args.length(argument + 1) == 0) return Trimming.hasContentId ? REFUSED_IDMP_AUTO_PID : REFUSED_IDMP_PID;
+  return Trimming.hasContentId || Args.length(argument + 2) != 0 ? 0 : REFUSED_IDMP_IID;
 }
 
 function readLength(argument: u32): i32 {

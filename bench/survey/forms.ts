@@ -23,8 +23,7 @@ export const UNMEASURED: Readonly<Record<string, string>> = {
   "script|debug": "for debugging",
   pfdebug: "for debugging",
   pfselftest: "for debugging",
-  xcfgset: "refused for clients",
-  xidmprecord: "refused for clients",
+  xidmprecord: "for the AOF",
 };
 
 /** Returns the full names of the commands that need a form, and that none of `forms` measures. */

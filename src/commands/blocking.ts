@@ -39,6 +39,8 @@ export interface WaitCondition {
   readonly errorIfDeleted?: ReplyError;
   /** True if `has` can become true without a write, so that it must be polled. */
   readonly dependsOnTime?: boolean;
+  /** True if `has` can become true when an existing list grows. */
+  readonly dependsOnGrowth?: boolean;
   /** Writes the reply after a timeout, with the client's database selected. Default: a null array. */
   timedOut?(reply: Reply): void;
   /** The destination key, for commands such as BLMOVE. */

@@ -244,6 +244,7 @@ export const findStreamKeys: KeyFinder = (words, found) => {
   while (!words.is(at, "STREAMS")) {
     if (words.is(at, "GROUP")) at += 3;
     else if (words.is(at, "BLOCK") || words.is(at, "COUNT") || words.is(at, "CLAIM")) at += 2;
+    else if (words.is(at, "MAXCOUNT") || words.is(at, "MAXSIZE")) at += 2;
     else if (words.is(at, "NOACK")) at++;
     else return false;
   }

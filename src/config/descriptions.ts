@@ -9,7 +9,6 @@ const ALWAYS_LAZY = "any value is accepted: large values are always freed increm
 const NO_SYSLOG = "syslog is not supported; the log goes to standard output or to logfile";
 const NO_RDMA = "RDMA is not supported";
 const NO_ARRAYS = "arrays are not supported";
-const NO_IDMP = "idempotent XADD is not supported";
 const ONE_SYNC_LINK = "a full sync uses one connection, and the master buffers the writes";
 const OWN_MIGRATION = "slotmesh has its own protocol for atomic slot migration";
 const LISTPACK = "in the compact listpack encoding";
@@ -137,6 +136,8 @@ export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
   "set-max-intset-entries": "maximum number of members of a set in the compact intset encoding",
   "set-max-listpack-entries": `maximum number of members of a set ${LISTPACK}`,
   "set-max-listpack-value": `maximum size in bytes of a set member ${LISTPACK}`,
+  "stream-idmp-duration": "default number of seconds for which a stream remembers an idempotent ID",
+  "stream-idmp-maxsize": "default number of idempotent IDs that a stream remembers per producer",
   "stream-node-max-bytes": "maximum size in bytes of a stream node; 0 = no limit",
   "stream-node-max-entries": "maximum number of entries per stream node; 0 = no limit",
   "ts-chunk-size-bytes": "default size of a chunk of a new time series",
@@ -335,8 +336,6 @@ export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
   "array-slice-size": NO_ARRAYS,
   "array-sparse-kmax": NO_ARRAYS,
   "array-sparse-kmin": NO_ARRAYS,
-  "stream-idmp-duration": NO_IDMP,
-  "stream-idmp-maxsize": NO_IDMP,
   "vset-force-single-threaded-execution": "vector sets are not supported",
   "lua-enable-deprecated-api": "scripts have no `getfenv`, `setfenv` or `newproxy`",
   "repl-rdb-channel": ONE_SYNC_LINK,

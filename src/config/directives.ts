@@ -247,6 +247,8 @@ const keyspace = {
   "set-max-intset-entries": count(512, 0, LONG_MAX),
   "set-max-listpack-entries": count(128, 0, LONG_MAX, { hidden: "row" }),
   "set-max-listpack-value": count(64, 0, LONG_MAX, { hidden: "row" }),
+  "stream-idmp-duration": count(100, 1, 86400, { hidden: "row" }),
+  "stream-idmp-maxsize": count(100, 1, 10000, { hidden: "row" }),
   "stream-node-max-bytes": row(memory(), "4096"),
   "stream-node-max-entries": count(100, 0, LONG_MAX),
   "ts-chunk-size-bytes": row(integer(MIN_CHUNK_BYTES, MAX_CHUNK_BYTES, { multipleOf: 8 }), "4096", {

@@ -51,8 +51,6 @@ export const PEER_DIRECTIVES = {
   "array-slice-size": count(4096, 256, 65536, HIDDEN_IGNORED),
   "array-sparse-kmax": count(10, 0, 256, HIDDEN_IGNORED),
   "array-sparse-kmin": count(5, 0, 256, HIDDEN_IGNORED),
-  "stream-idmp-duration": count(100, 1, 86400, HIDDEN_IGNORED),
-  "stream-idmp-maxsize": count(100, 1, 10000, HIDDEN_IGNORED),
   "vset-force-single-threaded-execution": no(HIDDEN_IGNORED),
   "lua-enable-deprecated-api": no({ ...HIDDEN_IGNORED_START, alias: "lua-enable-insecure-api" }),
 

@@ -3,6 +3,7 @@ import {
   RDB_VERSION,
   RDB_VERSION_FIELD_EXPIRY,
   RDB_VERSION_NEWEST,
+  RDB_VERSION_PRODUCERS,
   RDB_VERSION_SHARED,
 } from "../../assembly/rdb/format.ts";
 import type { CopiedShard } from "./deployment.ts";
@@ -13,6 +14,7 @@ const RELEASES: Readonly<Record<Product, readonly (readonly [release: string, rd
   slotmesh: [["0.2.0", RDB_VERSION_NEWEST]],
   Redis: [
     ["8.8", RDB_VERSION_NEWEST],
+    ["8.6", RDB_VERSION_PRODUCERS],
     ["7.4", RDB_VERSION_FIELD_EXPIRY],
     ["7.2", RDB_VERSION_SHARED],
   ],

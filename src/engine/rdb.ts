@@ -101,7 +101,12 @@ export class Rdb {
     return this.memory.wasm.nackCount();
   }
 
-  /** The oldest RDB version that holds every detail of the consumer groups in all databases. */
+  /** Changes with each XADD … IDMP, XCFGSET and XIDMPRECORD that modifies a stream. */
+  get idempotentWriteCount(): number {
+    return this.memory.wasm.idempotentWriteCount();
+  }
+
+  /** The oldest RDB version that holds every detail of the streams in all databases. */
   get versionForStreams(): number {
     return this.memory.wasm.rdbVersionForStreams();
   }

@@ -262,9 +262,25 @@ export const GROUP_NEWEST = fixed(
 export const SETID_BELOW_DELETED = fixed(
   "ERR The ID specified in XSETID is smaller than current max_deleted_entry_id",
 );
-export const IDEMPOTENCE = fixed(
-  "ERR stream idempotence (IDMP, IDMPAUTO, XCFGSET, XIDMPRECORD) is not supported",
+export const IDMP_TWICE = fixed("ERR syntax error, IDMP/IDMPAUTO specified multiple times");
+export const IDMP_GIVEN_ID = fixed(
+  "ERR syntax error, IDMP/IDMPAUTO can be used only with auto-generated IDs",
 );
+export const IDMP_AUTO_PID = fixed("ERR syntax error, IDMPAUTO requires a non-empty producer ID");
+export const IDMP_PID = fixed("ERR syntax error, IDMP requires a non-empty producer ID");
+export const IDMP_IID = fixed("ERR syntax error, IDMP requires a non-empty idempotent ID");
+export const IDMP_NO_SETTING = fixed("ERR At least one parameter must be specified");
+export const IDMP_DURATION = fixed("ERR IDMP-DURATION must be between 1 and 86400 seconds");
+export const IDMP_DURATION_TWICE = fixed("ERR IDMP-DURATION specified multiple times");
+export const IDMP_MAXSIZE = fixed("ERR IDMP-MAXSIZE must be between 1 and 10000 entries");
+export const IDMP_MAXSIZE_TWICE = fixed("ERR IDMP-MAXSIZE specified multiple times");
+export const IDMP_RECORD_PID = fixed("ERR producer ID must be non-empty");
+export const IDMP_RECORD_IID = fixed("ERR idempotent ID must be non-empty");
+export const IDMP_NO_ENTRY = fixed("ERR No such message in stream");
+export const IDMP_CONFLICT = fixed("ERR IID already exists for this producer with a different stream ID");
+export const READ_MAXCOUNT = fixed("ERR MAXCOUNT must be a positive integer");
+export const READ_MAXSIZE = fixed("ERR MAXSIZE must be a positive integer");
+export const READ_MAXCOUNT_BELOW_COUNT = fixed("ERR MAXCOUNT must be greater than or equal to COUNT");
 export const GROUP_GONE = fixed("NOGROUP the consumer group this client was blocked on no longer exists");
 export const STREAM_GONE = fixed("UNBLOCKED the stream key no longer exists");
 export const CLAIM_IDLE = fixed("ERR Invalid min-idle-time argument for XCLAIM");

@@ -17,7 +17,8 @@ import { addConsumer, addGroup } from "../../entrylog/groups";
 import { insertId } from "../../entrylog/idchange";
 import { IdTree, addWeight, findId, isIdBefore } from "../../entrylog/idtree";
 import { estimateRead } from "../../entrylog/lag";
-import { areNamesAscending, seekNamesEnd, sortNames } from "../../entrylog/names";
+import { Names, areNamesAscending, seekNamesEnd, sortNames } from "../../entrylog/names";
+import { Idempotence, MAX_DURATION_SECONDS, MAX_MESSAGES, releaseIfUnused } from "../../entrylog/producers";
 import { updateFirstId } from "../../entrylog/remove";
 import { Consumer, Group, Pending, Stream } from "../../entrylog/stream";
 import { isListpack } from "../../formats/listpackcheck";
@@ -48,10 +49,6 @@ const PRODUCER: u32 = 11;
 const PRODUCER_ID: u32 = 12;
 const COUNTERS: u32 = 13;
 const DONE: u32 = 14;
-
-/** The greatest IDMP-DURATION and IDMP-MAXSIZE that Redis accepts. */
-const MAX_IDMP_SECONDS: u64 = 86400;
-const MAX_IDMP_SIZE: u64 = 10000;
 
 /**
  * Size in bytes of the stream load state:
@@ -186,8 +183,14 @@ export function readStreamPart(state: usize, type: u32, isKept: bool): bool {
       return lengthRead != 0 || endGroup(state, type);
     case NACKED:
       return readNacked(state, isKept) && (LoadState.unowned(state) != 0 || endGroup(state, type));
+    case IDEMPOTENCE:
+      return readSettings(state, stream, isKept);
+    case PRODUCER:
+      return readProducer(state, Idempotence.of(stream));
+    case PRODUCER_ID:
+      return readMessage(Idempotence.of(stream)) && countDown(state, partAfterProducer(state));
     default:
-      return skipIdempotencePart(state);
+      return readCounters(state, stream);
   }
 }
 
@@ -370,7 +373,7 @@ function endGroup(state: usize, type: u32): bool {
   return left != 0 || finishNames(Stream.groups(Entry.value(builtEntry)));
 }
 
-/** Groups and consumers are sorted at the end, because inserting each in order can take quadratic time. */
+/** Groups, consumers and producers are sorted at the end, because inserting each in order can take quadratic time. */
 function finishNames(names: usize): bool {
   if (areNamesAscending(names)) return true;
   return sortNames(names) ? areNamesAscending(names) || failCorrupt() : failOutOfMemory();
@@ -380,27 +383,60 @@ function partAfterGroups(type: u32): u32 {
   return type >= <u32>RDB_TYPE_STREAM_4 ? IDEMPOTENCE : DONE;
 }
 
-/** Validates and discards one part of the state with which Redis deduplicates `XADD … IDMP`. */
-function skipIdempotencePart(state: usize): bool {
-  switch (LoadState.part(state)) {
-    case IDEMPOTENCE:
-      if (!readSetting(MAX_IDMP_SECONDS) || !readSetting(MAX_IDMP_SIZE) || !readCount()) return false;
-      LoadState.setConsumers(state, <u32>lengthRead);
-      LoadState.setPart(state, partAfterProducer(state));
-      return true;
-    case PRODUCER:
-      if (!readString(0) || !readCount()) return false;
-      LoadState.setConsumers(state, LoadState.consumers(state) - 1);
-      LoadState.setLeft(state, lengthRead);
-      LoadState.setPart(state, lengthRead == 0 ? partAfterProducer(state) : PRODUCER_ID);
-      return true;
-    case PRODUCER_ID:
-      return readString(0) && readLongId() && countDown(state, partAfterProducer(state));
-    default:
-      for (let counter = 0; counter < 2; counter++) if (!readLength()) return false;
-      LoadState.setPart(state, DONE);
-      return true;
+function readSettings(state: usize, stream: usize, isKept: bool): bool {
+  if (!readSetting(MAX_DURATION_SECONDS)) return false;
+  const durationSeconds = <u32>lengthRead;
+  if (!readSetting(MAX_MESSAGES)) return false;
+  const maxMessages = <u32>lengthRead;
+  if (!readCount()) return false;
+  if (isKept) {
+    const idempotence = Idempotence.ensure(stream);
+    if (idempotence == null) return failOutOfMemory();
+    idempotence.durationSeconds = durationSeconds;
+    idempotence.maxMessages = maxMessages;
   }
+  LoadState.setConsumers(state, <u32>lengthRead);
+  LoadState.setPart(state, partAfterProducer(state));
+  return true;
+}
+
+/** @param idempotence null to only validate the part, as in `readMessage` */
+function readProducer(state: usize, idempotence: Idempotence | null): bool {
+  if (!readString(0) || !readCount()) return false;
+  if (idempotence != null) {
+    seekNamesEnd(idempotence.producers);
+    if (idempotence.insert(stringRead, stringReadLength) == null) return failOutOfMemory();
+  }
+  LoadState.setConsumers(state, LoadState.consumers(state) - 1);
+  LoadState.setLeft(state, lengthRead);
+  LoadState.setPart(state, lengthRead == 0 ? partAfterProducer(state) : PRODUCER_ID);
+  return true;
+}
+
+function readMessage(idempotence: Idempotence | null): bool {
+  if (!readString(0) || !readLongId()) return false;
+  if (idempotence == null) return true;
+  const producer = idempotence.producerAt(Names.count(idempotence.producers) - 1);
+  if (producer.oldest == null && idempotence.hasExpired(ms)) return true;
+  if (producer.find(stringRead, stringReadLength) != null) return failCorrupt();
+  const message = producer.insert(stringRead, stringReadLength);
+  if (message == null) return failOutOfMemory();
+  producer.link(message, ms, seq, idempotence.maxMessages);
+  return true;
+}
+
+function readCounters(state: usize, stream: usize): bool {
+  if (!readLength()) return false;
+  const added = lengthRead;
+  if (!readLength()) return false;
+  LoadState.setPart(state, DONE);
+  const idempotence = Idempotence.of(stream);
+  if (idempotence == null) return true;
+  idempotence.added = added;
+  idempotence.duplicates = lengthRead;
+  if (!finishNames(idempotence.producers)) return false;
+  releaseIfUnused(stream);
+  return true;
 }
 
 function readSetting(most: u64): bool {

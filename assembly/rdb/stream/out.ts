@@ -20,24 +20,17 @@ import { Queued } from "../../entrylog/claimorder";
 import { findConsumer } from "../../entrylog/groups";
 import { IdCell, IdTree, endCell, findId, nextCell, seekAfter, seekId } from "../../entrylog/idtree";
 import { Name, Names } from "../../entrylog/names";
-import {
-  Consumer,
-  Group,
-  IDMP_SECONDS,
-  IDMP_SIZE,
-  NEVER_ACTIVE,
-  Pending,
-  Stream,
-} from "../../entrylog/stream";
+import { Idempotence, defaultDurationSeconds, defaultMaxMessages } from "../../entrylog/producers";
+import { Consumer, Group, NEVER_ACTIVE, Pending, Stream } from "../../entrylog/stream";
 import { Listpack } from "../../formats/listpack";
-import { RDB_TYPE_STREAM_2, RDB_TYPE_STREAM_5 } from "../format";
+import { RDB_TYPE_STREAM_2, RDB_TYPE_STREAM_4, RDB_TYPE_STREAM_5 } from "../format";
 import { LongText, writeText } from "../text";
 import { Out, reserve, writeLong, writeString } from "../write";
 import { rdbTypeOfStream } from "./type";
 
 /**
  * Values of `phase`. Each value names the next part to write: a listpack's master ID, the listpack, a group
- * header, a pending ID of the group, a consumer header, a pending ID of the consumer, or a NACKed ID.
+ * header, a pending ID of the group, a consumer header, a pending ID of the consumer, a NACKed ID, or a producer.
  */
 const PACK_ID: u32 = 0;
 const PACK: u32 = 1;
@@ -46,7 +39,8 @@ const PENDING: u32 = 3;
 const CONSUMER: u32 = 4;
 const CONSUMER_PENDING: u32 = 5;
 const NACKED: u32 = 6;
-const DONE: u32 = 7;
+const PRODUCER: u32 = 7;
+const DONE: u32 = 8;
 
 const ID: usize = memory.data(16);
 /** Maximum size in bytes of a part, excluding its name or listpack. */
@@ -55,7 +49,7 @@ const HEAD_ROOM: u32 = 96;
 let stream: usize = 0;
 let type: u32 = 0;
 let phase: u32 = DONE;
-/** Indexes of the current group and consumer. */
+/** Indexes of the current group and consumer, or of the current producer and its next message. */
 let group: u32 = 0;
 let consumer: u32 = 0;
 /** The tree key of the current listpack, pending ID or NACKed ID. */
@@ -152,6 +146,7 @@ function writePart(budget: u32): bool {
   if (phase == GROUP) return writeGroup();
   if (phase == PENDING) return writePending();
   if (phase == NACKED) return writeNacked();
+  if (phase == PRODUCER) return writeProducer(budget);
   return phase == CONSUMER ? writeConsumer() : writeConsumerPending();
 }
 
@@ -196,13 +191,13 @@ function endPacks(): bool {
   writeLong(Stream.added(stream));
   const groups = Names.count(Stream.groups(stream));
   writeLong(groups);
-  phase = groups == 0 ? DONE : GROUP;
-  return true;
+  phase = GROUP;
+  return groups != 0 || beginProducers();
 }
 
 function writeGroup(): bool {
   const at = currentGroup();
-  if (!writeString(Name.ptr(at), Name.length(at)) || !reserve(HEAD_ROOM)) return false;
+  if (!writeName(at)) return false;
   writeLong(Group.lastMs(at));
   writeLong(Group.lastSeq(at));
   writeLong(Group.read(at));
@@ -269,7 +264,7 @@ function goToConsumer(): bool {
 
 function writeConsumer(): bool {
   const at = currentConsumer();
-  if (!writeString(Name.ptr(at), Name.length(at)) || !reserve(HEAD_ROOM)) return false;
+  if (!writeName(at)) return false;
   writeTimes(Consumer.seenAt(at), Consumer.activeAt(at));
   const own = Consumer.pending(at);
   writeLong(IdTree.count(own));
@@ -319,12 +314,55 @@ function writeNacked(): bool {
 }
 
 function endGroup(): bool {
-  phase = ++group == Names.count(Stream.groups(stream)) ? DONE : GROUP;
-  if (phase != DONE || type != RDB_TYPE_STREAM_5) return true;
+  phase = GROUP;
+  return ++group < Names.count(Stream.groups(stream)) || beginProducers();
+}
+
+function beginProducers(): bool {
+  phase = DONE;
+  if (type < <u32>RDB_TYPE_STREAM_4) return true;
   if (!reserve(HEAD_ROOM)) return false;
-  writeLong(IDMP_SECONDS);
-  writeLong(IDMP_SIZE);
-  // No producers, no IDs added, no duplicates.
-  for (let i = 0; i < 3; i++) writeLong(0);
+  const state = Idempotence.of(stream);
+  writeLong(state == null ? defaultDurationSeconds() : state.durationSeconds);
+  writeLong(state == null ? defaultMaxMessages() : state.maxMessages);
+  writeLong(state == null ? 0 : Names.count(state.producers));
+  return goToProducer(0);
+}
+
+/** Continues with the producer at `index`, or ends the stream with its two counters. */
+function goToProducer(index: u32): bool {
+  const state = Idempotence.of(stream);
+  group = index;
+  consumer = 0;
+  phase = state != null && index < Names.count(state.producers) ? PRODUCER : DONE;
+  if (phase != DONE) return true;
+  if (!reserve(HEAD_ROOM)) return false;
+  writeLong(state == null ? 0 : state.added);
+  writeLong(state == null ? 0 : state.duplicates);
   return true;
+}
+
+/** Writes at least one more message. Expired messages are written too, because the count must stay true between steps. */
+function writeProducer(budget: u32): bool {
+  const producer = Idempotence.of(stream)!.producerAt(group);
+  if (consumer == 0) {
+    if (!writeName(changetype<usize>(producer))) return false;
+    writeLong(Names.count(producer.messages));
+  }
+  let message = producer.oldest;
+  for (let skipped: u32 = 0; skipped < consumer; skipped++) message = message!.next;
+  while (message != null) {
+    if (!writeName(changetype<usize>(message))) return false;
+    writeLong(message.ms);
+    writeLong(message.seq);
+    consumer++;
+    message = message.next;
+    if (message != null && Out.length() >= budget) return true;
+  }
+  return goToProducer(group + 1);
+}
+
+/** Writes the name of a block (names.ts), and reserves HEAD_ROOM. */
+function writeName(block: usize): bool {
+  return writeString(Name.ptr(block), Name.length(block)) && reserve(HEAD_ROOM);
 }

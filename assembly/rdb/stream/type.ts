@@ -1,17 +1,20 @@
-// Chooses the RDB type of a stream. Type 19 lacks two things: NACKed IDs, and the active times of consumers,
-// which only `compat-version 8` shows.
+// Chooses the RDB type of a stream. Type 19 lacks NACKed IDs, idempotent producers, and the active times of
+// consumers, which only `compat-version 8` shows.
 import { nackedTotal } from "../../entrylog/claimorder";
 import { groupTotal } from "../../entrylog/groups";
 import { IdTree } from "../../entrylog/idtree";
 import { Names } from "../../entrylog/names";
+import { idempotentStreamTotal } from "../../entrylog/producers";
 import { Consumer, Group, Stream } from "../../entrylog/stream";
 import { isCompat8 } from "../../wire/compat";
 import {
   RDB_TYPE_STREAM_2,
   RDB_TYPE_STREAM_3,
+  RDB_TYPE_STREAM_4,
   RDB_TYPE_STREAM_5,
   RDB_VERSION,
   RDB_VERSION_NEWEST,
+  RDB_VERSION_PRODUCERS,
   RDB_VERSION_SHARED,
 } from "../format";
 import { readerVersion } from "../write";
@@ -22,6 +25,7 @@ import { readerVersion } from "../write";
  */
 export function rdbVersionForStreams(): u32 {
   if (nackedTotal != 0) return RDB_VERSION_NEWEST;
+  if (idempotentStreamTotal != 0) return RDB_VERSION_PRODUCERS;
   return isCompat8() && groupTotal != 0 ? RDB_VERSION_SHARED : RDB_VERSION;
 }
 
@@ -36,7 +40,8 @@ export function rdbTypeOfStream(stream: usize): u32 {
       return RDB_TYPE_STREAM_5;
     if (keepsActiveTimes && needsActiveTimes(group)) type = RDB_TYPE_STREAM_3;
   }
-  return type;
+  const readsProducers = readerVersion == RDB_VERSION_PRODUCERS || readerVersion == RDB_VERSION_NEWEST;
+  return readsProducers && Stream.idempotence(stream) != 0 ? RDB_TYPE_STREAM_4 : type;
 }
 
 /** A loader of type 19 takes each consumer's seen time as its active time. */

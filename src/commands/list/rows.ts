@@ -4,7 +4,9 @@ import { TYPE_LIST } from "../../../assembly/abi.ts";
 import { engine } from "../../engine/exports.ts";
 import { blockingMultiPopHandler, blockingPopHandler } from "../blocking.ts";
 import { family, keyAt, keysCounted, keysFrom } from "../family.ts";
-import { blmove, brpoplpush } from "./blocking.ts";
+import { blmove, blmovem, brpoplpush } from "./blocking.ts";
+
+const HOW_MANY = "[how-many(selector(COUNT count | EXACTLY exactly:integer) ordering(OBO | BULK))]";
 
 export const lists = family("list", [
   {
@@ -51,6 +53,17 @@ export const lists = family("list", [
     syntax: "source:key destination:key wherefrom(LEFT | RIGHT) whereto(LEFT | RIGHT)",
     summary: "Pops an element from one list and pushes it onto another list or the same list.",
     run: engine.lmove,
+  },
+  {
+    name: "lmovem",
+    arity: -5,
+    flags: ["write", "denyoom"],
+    keys: [keyAt(1, "RW", "access", "delete"), keyAt(2, "RW", "insert")],
+    since: "8.10.0",
+    complexity: "O(N) to move N elements.",
+    syntax: `source:key destination:key wherefrom(LEFT | RIGHT) whereto(LEFT | RIGHT) ${HOW_MANY}`,
+    summary: "Moves several elements from one list to another list or the same list.",
+    run: engine.lmovem,
   },
   {
     name: "lmpop",
@@ -234,6 +247,17 @@ export const blockingLists = family("list", [
     summary: "Moves an element from one list to another, blocking while the source is empty.",
     run: blmove,
     shortcut: engine.blmove,
+  },
+  {
+    name: "blmovem",
+    arity: -6,
+    flags: ["write", "denyoom", "blocking"],
+    keys: [keyAt(1, "RW", "access", "delete"), keyAt(2, "RW", "insert")],
+    since: "8.10.0",
+    complexity: "O(N) to move N elements.",
+    syntax: `source:key destination:key wherefrom(LEFT | RIGHT) whereto(LEFT | RIGHT) timeout:double ${HOW_MANY}`,
+    summary: "Moves several elements from one list to another, blocking while the source has too few.",
+    run: blmovem,
   },
   {
     name: "blmpop",

@@ -12,7 +12,7 @@ import type { Reply } from "../../resp/reply.ts";
 import { type WaitCondition, copyArguments } from "../blocking.ts";
 import type { Context } from "../context.ts";
 
-/** Maximum number of entries that Redis 7.0 returns to an unblocked client that gave no COUNT. */
+/** Maximum number of entries that Redis 7.0 returns to an unblocked client that gave neither COUNT nor MAXCOUNT. */
 const DEFAULT_COUNT = 1000n;
 
 interface Source {
@@ -23,6 +23,8 @@ interface Source {
 interface ReadRequest {
   readonly timeoutMs: number;
   readonly count: bigint;
+  /** The argument of MAXCOUNT, or 0. */
+  readonly maxCount: bigint;
   /** The argument of CLAIM, or -1. */
   readonly minIdleMs: number;
   readonly group: Uint8Array;
@@ -37,6 +39,7 @@ interface ReadRequest {
 function parseReadRequest(ctx: Context, args: Args): ReadRequest {
   let timeoutMs = 0;
   let count = 0n;
+  let maxCount = 0n;
   let minIdleMs = -1;
   let group: Uint8Array = new Uint8Array();
   const head = [args.bytes(0)];
@@ -47,6 +50,7 @@ function parseReadRequest(ctx: Context, args: Args): ReadRequest {
     else {
       const from = at;
       if (args.is(at, "CLAIM")) minIdleMs = Number(args.integer(++at));
+      else if (args.is(at, "MAXCOUNT")) maxCount = args.integer(++at)!;
       else if (args.is(at, "GROUP")) {
         group = args.bytes(at + 1);
         at += 2;
@@ -63,7 +67,7 @@ function parseReadRequest(ctx: Context, args: Args): ReadRequest {
     sources.length === 1
       ? undefined
       : new Map(sources.toReversed().map((source) => [byteText(source.key), source]));
-  return { timeoutMs, count, minIdleMs, group, head, sources, byKey };
+  return { timeoutMs, count, maxCount, minIdleMs, group, head, sources, byKey };
 }
 
 const keysOf = (sources: readonly Source[]): Uint8Array[] => sources.map(({ key }) => key);
@@ -77,15 +81,15 @@ const sourcesFor = (ctx: Context, request: ReadRequest, key: Uint8Array): readon
 /** Returns the request without BLOCK, and the index of its first key. */
 function nonBlocking(
   ctx: Context,
-  { head, count }: ReadRequest,
+  { head, count, maxCount }: ReadRequest,
   sources: readonly Source[],
 ): [Word[], number] {
-  const limit = count > 0n || ctx.server.compatVersion === "8" ? count : DEFAULT_COUNT;
+  const limit = count > 0n || ctx.server.compatVersion === "8" ? count : maxCount || DEFAULT_COUNT;
   const start = [...head, "COUNT", String(limit), "STREAMS"];
   return [[...start, ...keysOf(sources), ...sources.map(({ id }) => id)], start.length];
 }
 
-/** XREAD [COUNT count] [BLOCK milliseconds] STREAMS key [key ...] id [id ...] */
+/** XREAD [COUNT count] [MAXCOUNT count] [MAXSIZE bytes] [BLOCK milliseconds] STREAMS key [key ...] id [id ...] */
 export function xread(ctx: Context, args: Args, reply: Reply): void {
   if (ctx.client.cannotBlock) return reply.nullArray();
   const request = parseReadRequest(ctx, args);
@@ -99,7 +103,7 @@ export function xread(ctx: Context, args: Args, reply: Reply): void {
   ctx.server.blocking.wait(ctx.client, keysOf(request.sources), want, request.timeoutMs);
 }
 
-/** XREADGROUP GROUP group consumer [COUNT count] [BLOCK milliseconds] [CLAIM min-idle-time] [NOACK] STREAMS key [key ...] id [id ...] */
+/** XREADGROUP GROUP group consumer [COUNT count] [MAXCOUNT count] [MAXSIZE bytes] [BLOCK milliseconds] [CLAIM min-idle-time] [NOACK] STREAMS key [key ...] id [id ...] */
 export function xreadgroup(ctx: Context, args: Args, reply: Reply): void {
   const request = parseReadRequest(ctx, args);
   const { group, minIdleMs, sources } = request;

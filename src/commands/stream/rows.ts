@@ -75,7 +75,7 @@ export const streams = family("stream", [
     since: "5.0.0",
     complexity: "O(1) to append. Trimming N entries adds O(N).",
     syntax:
-      'key [NOMKSTREAM ^6.2.0] [condition(KEEPREF | DELREF | ACKED) ^8.2.0] [trim(strategy(MAXLEN | MINID ^6.2.0) [operator(equal="=" | approximately="~")] threshold [LIMIT count ^6.2.0])] id_or_auto(auto_id="*" | id) field_value(field value)...',
+      'key [NOMKSTREAM ^6.2.0] [condition(KEEPREF | DELREF | ACKED) ^8.2.0] [idmp(IDMPAUTO pid | IDMP idmp(pid iid)) ^8.6.0] [trim(strategy(MAXLEN | MINID ^6.2.0) [operator(equal="=" | approximately="~")] threshold [LIMIT count ^6.2.0])] id_or_auto(auto_id="*" | id) field_value(field value)...',
     tips: ["nondeterministic_output"],
     history: [
       [
@@ -115,8 +115,8 @@ export const streams = family("stream", [
     since: "8.6.0",
     complexity: "O(1)",
     syntax: "key [IDMP-DURATION idmp-duration:integer] [IDMP-MAXSIZE idmp-maxsize:integer]",
-    summary: "Not supported: refused for clients, and ignored from a master or an AOF.",
-    run: engine.xidempotence,
+    summary: "Sets how long, and for how many messages, a stream detects duplicates.",
+    run: engine.xcfgset,
   },
   {
     name: "xclaim",
@@ -241,8 +241,9 @@ export const streams = family("stream", [
     since: "8.6.2",
     complexity: "O(1)",
     syntax: "key pid iid stream-id",
-    summary: "Not supported: refused for clients, and ignored from a master or an AOF.",
-    run: engine.xidempotence,
+    summary:
+      "Records a producer's idempotent ID for an existing entry. An AOF of Redis contains this command.",
+    run: engine.xidmprecord,
   },
   {
     name: "xinfo",
@@ -362,7 +363,8 @@ export const streams = family("stream", [
     since: "5.0.0",
     complexity:
       "O(N) per stream, for N entries in the reply. A small `COUNT` bounds N. While M clients block on a stream, an XADD to it takes O(M).",
-    syntax: "[COUNT count] [BLOCK milliseconds] STREAMS streams(key... id...)",
+    syntax:
+      "[COUNT count] [MAXCOUNT maxcount:integer ^8.10.0] [MAXSIZE maxsize:integer ^8.10.0] [BLOCK milliseconds] STREAMS streams(key... id...)",
     summary:
       "Returns the entries after given IDs from one or more streams, optionally blocking until there are any.",
     run: engine.xread,
@@ -379,7 +381,7 @@ export const streams = family("stream", [
     complexity:
       "O(M) per stream, for M entries in the reply. A small `COUNT` bounds M. While N clients block on a stream, an XADD to it takes O(N).",
     syntax:
-      "GROUP group_consumer(group consumer) [COUNT count] [BLOCK milliseconds] [CLAIM min-idle-time:integer ^8.4.0] [NOACK] STREAMS streams(key... id...)",
+      "GROUP group_consumer(group consumer) [COUNT count] [MAXCOUNT maxcount:integer ^8.10.0] [MAXSIZE maxsize:integer ^8.10.0] [BLOCK milliseconds] [CLAIM min-idle-time:integer ^8.4.0] [NOACK] STREAMS streams(key... id...)",
     summary:
       "Reads new or pending entries as a member of a consumer group, optionally blocking until there are any.",
     run: engine.xreadgroup,

@@ -1,9 +1,12 @@
 // An instance of the engine outside a node. It validates RDB values and converts them between encodings.
 import * as abi from "../../../assembly/abi.ts";
+import { engine } from "../../engine/exports.ts";
 import type { IncomingValue } from "../../engine/incoming.ts";
+import { InnerRequests } from "../../engine/inner.ts";
 import { Keys } from "../../engine/keys.ts";
 import { Memory } from "../../engine/memory.ts";
 import { Rdb } from "../../engine/rdb.ts";
+import { RequestArena } from "../../engine/request-memory.ts";
 import { randomFraction, randomWords } from "../../io/random.ts";
 import { refusedValue } from "../../rdb/errors.ts";
 import { codecOf } from "../../rdb/keyspace-sink.ts";
@@ -31,9 +34,17 @@ export class ValueEngine {
   readonly keys = new Keys(this.memory, randomFraction);
   readonly rdb = new Rdb(this.memory);
   readonly codec: RdbCodec = codecOf(this.rdb);
+  #requests: InnerRequests | undefined;
 
   constructor() {
     for (const [offset, limit] of ENCODING_LIMITS) this.memory.setU32(offset, limit);
+  }
+
+  /** Returns the idempotent ID that XADD … IDMPAUTO derives from an entry's fields and values. */
+  contentId(fields: readonly Uint8Array[]): Uint8Array {
+    this.#requests ??= new InnerRequests(new RequestArena(this.memory));
+    this.#requests.run(engine.hashFields, fields, 0);
+    return this.memory.copy(this.memory.result());
   }
 
   /**

@@ -10,6 +10,7 @@ import {
   RDB_TYPE_STREAM_4,
   RDB_TYPE_STRING,
   RDB_VERSION,
+  RDB_VERSION_PRODUCERS,
 } from "../../../assembly/rdb/format.ts";
 import { OperatorError } from "../../client/errors.ts";
 import type { IncomingValue } from "../../engine/incoming.ts";
@@ -52,7 +53,7 @@ import { collectionPieces, SEQUENCE_TYPES, stringPieces } from "./value-pieces.t
 const always = (): boolean => true;
 
 const PRODUCERS_LOST =
-  "A stream has idempotent producers (XADD IDMP). Only Redis 8.6 and later keep their state, and verify ignores it.";
+  "A stream has idempotent producers (XADD IDMP). Only slotmesh and Redis 8.6 and later keep their state, and verify ignores it.";
 
 /** A stream that never had a producer ends with three zeros: the number of producers, and two counters. */
 const hasProducers = (type: number, blocks: readonly Uint8Array[]): boolean =>
@@ -76,8 +77,8 @@ export const isDecodingError = (error: unknown): error is OperatorError =>
 
 export class ValueDecoder extends ValueEngine {
   /**
-   * The newest RDB version that a stream's payload may have. Version 10 lacks the active times of consumers, and
-   * the versions before 14 lack the order of the entries that XNACK has released. All other payloads have
+   * The newest RDB version that a stream's payload may have. Version 10 lacks the active times of consumers, the
+   * versions before 13 lack idempotent producers, and those before 14 lack the order of the entries that XNACK has released. All other payloads have
    * version 10. Default: 10, which every supported server reads.
    */
   streamVersion: number = RDB_VERSION;
@@ -208,7 +209,8 @@ export class ValueDecoder extends ValueEngine {
   }
 
   #payload(key: SourceKey, type: number, blocks: readonly Uint8Array[], sink: KeySink): Uint8Array[] {
-    if (hasProducers(type, blocks)) sink.warning?.(PRODUCERS_LOST);
+    if (this.streamVersion < RDB_VERSION_PRODUCERS && hasProducers(type, blocks))
+      sink.warning?.(PRODUCERS_LOST);
     const version = this.rdb.versionOfType(type);
     const newestVersion = STREAM_TYPES.has(type) ? this.streamVersion : RDB_VERSION;
     return version > newestVersion

@@ -68,6 +68,12 @@ export class Values {
     return orThrow(wasm.setField(at.ptr, at.length, field.ptr, field.length, bytes.ptr, bytes.length)) === 1;
   }
 
+  /** Returns 0 unless the key is a list. Does not count as an access. */
+  listLength(key: Bytes): number {
+    const { ptr, length } = this.keyScratch.copyIn(key);
+    return this.memory.wasm.listLength(ptr, length) >>> 0;
+  }
+
   /**
    * Returns the last generated ID of a stream, or 0-0 if the key does not exist. Does not count as an access.
    * Throws WRONG_TYPE.

@@ -28,7 +28,8 @@ const CLIENT_ID = encodeRequest(["CLIENT", "ID"]);
 const BLOCKED_MS = 500;
 const UNBLOCK_RETRY_MS = 10;
 const NOT_PINNED = new ReplyError("ERR the proxy can unblock only the clients of pinned databases");
-const TIMEOUT_FIRST = new Set(["blmpop", "bzmpop"]);
+/** The position of each timeout that is not the last argument. */
+const TIMEOUT_POSITIONS: Readonly<Record<string, number>> = { blmpop: 1, bzmpop: 1, blmovem: 5 };
 /** These commands have no keys, and their timeout is in milliseconds. */
 const WAITS = new Set(["wait", "waitaof"]);
 const STREAM_READS = new Set(["xread", "xreadgroup"]);
@@ -40,7 +41,7 @@ function layoutOf({ fullName }: Row, args: Args): { at: number; unitMs: number; 
     return { at: optionAt === undefined ? 0 : optionAt + 1, unitMs: 1 };
   }
   if (!STREAM_READS.has(fullName)) {
-    const at = TIMEOUT_FIRST.has(fullName) ? 1 : args.count - 1;
+    const at = TIMEOUT_POSITIONS[fullName] ?? args.count - 1;
     return { at, unitMs: WAITS.has(fullName) ? 1 : 1000 };
   }
   let [at, i] = [0, 1];

@@ -7,6 +7,7 @@ import {
   LOOKUP_NO_TOUCH,
   LOOKUP_PEEK,
   STATE_DB,
+  STATE_GROWTH_WAITERS,
   STATE_NO_TOUCH,
   STATE_PROTOCOL,
   TYPE_NONE,
@@ -150,6 +151,7 @@ export class BlockedKeys implements Blocking {
       entry.clients.add(blocked);
     }
     this.#count[want.type]!++;
+    if (want.dependsOnGrowth === true) this.#countGrowthWaiters(1);
     if (want.dependsOnTime === true) {
       this.#polled.add(blocked);
       this.#pollTimer ??= every(POLL_MS, () => this.parts.frame.run(() => this.#poll()));
@@ -287,9 +289,15 @@ export class BlockedKeys implements Blocking {
       if (entry.clients.size === 0) this.#blockingKeys.delete(entry.database, entry.name);
     }
     this.#count[blocked.want.type]!--;
+    if (blocked.want.dependsOnGrowth === true) this.#countGrowthWaiters(-1);
     if (!this.#polled.delete(blocked) || this.#polled.size > 0) return;
     this.#pollTimer?.stop();
     this.#pollTimer = undefined;
+  }
+
+  #countGrowthWaiters(change: number): void {
+    const { memory } = this.parts;
+    memory.setU32(STATE_GROWTH_WAITERS, memory.getU32(STATE_GROWTH_WAITERS) + change);
   }
 
   #markReady(blockingKey: BlockingKey): void {

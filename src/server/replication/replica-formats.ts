@@ -1,7 +1,12 @@
 // Chooses the RDB version for each replica, and refuses full syncs that a replica cannot load. Valkey and
 // slotmesh announce what they read. Redis does not, so its failure shows only when it asks for a full sync again
 // without having acknowledged the previous one.
-import { RDB_VERSION, RDB_VERSION_NEWEST, RDB_VERSION_SHARED } from "../../../assembly/rdb/format.ts";
+import {
+  RDB_VERSION,
+  RDB_VERSION_NEWEST,
+  RDB_VERSION_PRODUCERS,
+  RDB_VERSION_SHARED,
+} from "../../../assembly/rdb/format.ts";
 import type { Config } from "../../config/config.ts";
 import type { Rdb } from "../../engine/rdb.ts";
 import { steadyMs } from "../../io/clock.ts";
@@ -21,12 +26,14 @@ const WARNING_INTERVAL_MS = 60_000;
 const TOO_OLD = "the data has expiring hash fields, which the replica's version does not support";
 const LACKS_NACK =
   "XNACK was propagated, and a replica other than Redis 8.8 skips it, together with the rest of its transaction or script. Stop using XNACK, and give the replica a full sync before you promote it";
+const LACKS_IDEMPOTENCE =
+  "XADD with IDMP or IDMPAUTO, or XCFGSET, was propagated, and only Redis 8.6 and later can apply it. Stop using idempotent producers, and give the replica a full sync before you promote it";
 
 interface ReplicaFormatsParts extends ReplicaTypesParts {
   readonly config: Config;
   readonly keys: Keys;
   readonly log: Log;
-  readonly rdb: Pick<Rdb, "nackCount" | "kindCounts">;
+  readonly rdb: Pick<Rdb, "nackCount" | "idempotentWriteCount" | "kindCounts">;
   readonly snapshots: Pick<Snapshots, "oldestVersion" | "requiredVersion">;
 }
 
@@ -82,20 +89,32 @@ export class ReplicaFormats {
   /** Called periodically for an online replica, which receives commands that it may not know. */
   check(link: ReplicaLink): void {
     this.types.check(link);
-    const { nackCount } = this.parts.rdb;
-    const missedNack = link.nackCount !== nackCount && streamVersionOf(link) < RDB_VERSION_NEWEST;
-    if (!missedNack && !this.#isTooOld(link)) return;
-    const text = `The data of replica ${addressOf(link)} may differ: ${missedNack ? LACKS_NACK : TOO_OLD}`;
-    if (this.#warn(link, text)) link.nackCount = nackCount;
+    const { nackCount, idempotentWriteCount } = this.parts.rdb;
+    const isOlder = streamVersionOf(link) < RDB_VERSION_NEWEST;
+    const reasons = [
+      ...(isOlder && link.nackCount !== nackCount ? [LACKS_NACK] : []),
+      ...(isOlder && link.idempotentWriteCount !== idempotentWriteCount ? [LACKS_IDEMPOTENCE] : []),
+      ...(this.#isTooOld(link) ? [TOO_OLD] : []),
+    ];
+    if (reasons.length === 0) return;
+    if (!this.#warn(link, `The data of replica ${addressOf(link)} may differ: ${reasons.join(". ")}`)) return;
+    link.nackCount = nackCount;
+    link.idempotentWriteCount = idempotentWriteCount;
   }
 
   onStarted(link: ReplicaLink, rdbVersion: number): void {
     const { log, rdb, snapshots } = this.parts;
     link.nackCount = rdb.nackCount;
+    link.idempotentWriteCount = rdb.idempotentWriteCount;
     link.unacknowledged = { rdbVersion, mayLackTypes: this.types.mayLack(link) };
     this.types.check(link);
     if (link.withoutKeys || rdbVersion === RDB_VERSION_NEWEST) return;
-    if (snapshots.oldestVersion("redis") === RDB_VERSION_NEWEST)
+    const exactVersion = snapshots.oldestVersion("redis");
+    if (exactVersion === RDB_VERSION_PRODUCERS && rdbVersion !== exactVersion)
+      log.notice(
+        `Replica ${addressOf(link)} gets RDB version ${rdbVersion}, which lacks idempotent producers`,
+      );
+    if (exactVersion === RDB_VERSION_NEWEST)
       log.notice(
         `Replica ${addressOf(link)} gets RDB version ${rdbVersion}, in which entries released by XNACK are ordinary pending entries`,
       );

@@ -20,6 +20,8 @@ const STATE_OFFSETS = [
   ["set-max-intset-entries", abi.STATE_SET_MAX_INTSET],
   ["set-max-listpack-entries", abi.STATE_SET_MAX_ENTRIES],
   ["set-max-listpack-value", abi.STATE_SET_MAX_VALUE],
+  ["stream-idmp-duration", abi.STATE_STREAM_IDMP_DURATION],
+  ["stream-idmp-maxsize", abi.STATE_STREAM_IDMP_MAXSIZE],
   ["stream-node-max-bytes", abi.STATE_STREAM_MAX_BYTES],
   ["stream-node-max-entries", abi.STATE_STREAM_MAX_ENTRIES],
   ["zset-max-listpack-entries", abi.STATE_ZSET_MAX_ENTRIES],

@@ -45,7 +45,9 @@ describe.skipIf(!PEERS.every(hasPeer))("commands newer than Redis 7.0", () => {
     WIDENED_BY_VALKEY.has(name) || (await infoOf(redis, name)) === undefined ? valkey : redis;
 
   const widenedRows = redis70Rows.filter(({ fullName }) => WIDENED_COMMANDS.has(fullName));
-  for (const { fullName, command } of [...newerRows, ...widenedRows]) {
+  // No peer has the commands of Redis 8.10.
+  const comparableRows = newerRows.filter(({ command }) => command.since !== "8.10.0");
+  for (const { fullName, command } of [...comparableRows, ...widenedRows]) {
     test(`COMMAND INFO ${fullName}`, async () => {
       const expected = EXCEPTIONS[fullName] ?? (await infoOf(await peerWith(fullName), fullName));
       expect(await infoOf(ours, fullName)).toEqual(expected);

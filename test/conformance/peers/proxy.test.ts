@@ -22,8 +22,13 @@ const TAGGED = `SET @s a;SET @s b IFEQ a;DIGEST @s;DELEX @s IFNE b;DELIFEQ @s b;
   HTTL @h ${FIELD};HPTTL @h ${FIELD};HGETEX @h PERSIST ${FIELD};HSCAN @h 0 NOVALUES;HGETDEL @h ${FIELD}
   XADD @x 1 f v;XADD @x KEEPREF MAXLEN 9 2 f v;XGROUP CREATE @x g 0;XREADGROUP GROUP g c CLAIM 900000 STREAMS @x >
   XNACK @x g FAIL IDS 1 2;XACKDEL @x g IDS 1 1;XDELEX @x DELREF IDS 1 2;XTRIM @x MAXLEN 0 ACKED
+  XADD @y 4000000000000 f v;XCFGSET @y IDMP-MAXSIZE 5;XADD @y IDMPAUTO p * f v;XADD @y IDMPAUTO p * f v
   GEOADD @g 1 1 m;GEOSEARCHSTORE @z @g BYPOLYGON 3 0 0 5 0 0 5;ZRANK @g m WITHSCORE;ZUNION 2 @g @z AGGREGATE COUNT
   MULTI;MSETEX 2 @a 3 @b 4 KEEPTTL;HTTL @h ${FIELD};EXEC`;
+
+/** No peer has these forms of Redis 8.10. */
+const NEWEST = `RPUSH @l 1 2 3;LMOVEM @l @m LEFT LEFT COUNT 2 OBO;BLMOVEM @m @l LEFT RIGHT 1 EXACTLY 2 BULK
+  SADD @e 1 2;SUNIONCARD 2 @e @f;SDIFFCARD 2 @e @f;XREAD MAXCOUNT 1 MAXSIZE 99 STREAMS @y 0`;
 
 const SPLIT = [
   `MSETEX ${PAIRS} EX 0;MSETEX ${PAIRS} NOSUCH;MSETEX 0 a b;MSETEX x a b;MSETEX 9 a b;MGET ${KEYS.join(" ")}`,
@@ -52,7 +57,8 @@ for (const kind of ["slotmesh", ...PEERS] as const) {
     }, 60_000);
 
     test("routes and splits the newer commands", async () => {
-      const script = [SPLIT, ...["{a}", "{b}"].map((tag) => TAGGED.replaceAll("@", tag))].join(";");
+      const tagged = kind === "slotmesh" ? `${TAGGED};${NEWEST}` : TAGGED;
+      const script = [SPLIT, ...["{a}", "{b}"].map((tag) => tagged.replaceAll("@", tag))].join(";");
       for (const line of script.split(/[\n;]/)) {
         const words = line.trim().split(" ");
         const expected = await clients.reference.ask(...words);

@@ -239,15 +239,18 @@ test("verify counts the hash fields that have expired", async () => {
   });
 });
 
-test.if(hasProduct("redis"))("a stream with idempotent producers gets a warning", async () => {
-  const newer = await startDeployment(scope, { product: "redis" });
-  await newer.client.must("XADD", "s", "*", "f", 1);
-  expect((await runImport(newer, target)).warnings).toEqual([]);
-  await newer.client.must("XADD", "s", "IDMP", "producer", "first", "*", "f", 2);
-  const warnings = [expect.stringContaining("idempotent producers")];
-  for (const method of ["psync", "scan"] as const)
-    expect(await runImport(newer, target, { method, replaces: true })).toMatchObject({ warnings });
-});
+test.if(hasProduct("redis"))(
+  "a stream with idempotent producers gets a warning if the target cannot keep them",
+  async () => {
+    const newer = await startDeployment(scope, { product: "redis" });
+    await newer.client.must("XADD", "s", "*", "f", 1);
+    expect((await runImport(newer, redis)).warnings).toEqual([]);
+    await newer.client.must("XADD", "s", "IDMP", "producer", "first", "*", "f", 2);
+    const warnings = [expect.stringContaining("idempotent producers")];
+    for (const method of ["psync", "scan"] as const)
+      expect(await runImport(newer, redis, { method, replaces: true })).toMatchObject({ warnings });
+  },
+);
 
 test("a sentinel is named, with its master", async () => {
   const info = "redis_mode:sentinel\r\nmaster0:name=m,status=ok,address=127.0.0.1:7000,slaves=1\r\n";

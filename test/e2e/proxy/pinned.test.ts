@@ -346,15 +346,17 @@ describe("with running masters", () => {
       const target = db.cluster.nodes.find((node) => node.role === "master" && node !== db.owner)!;
       await target.command("CONFIG", "SET", "slowlog-log-slower-than", 0, "slowlog-max-len", 10_000);
       send(client, "BLPOP jobs 1000");
-      await untilBlocked(1);
+      const mover = await db.connect();
+      send(mover, "BLMOVEM batch done LEFT RIGHT 1000 EXACTLY 2 BULK");
+      await untilBlocked(2);
       await db.move(target);
-      await untilBlocked(1);
-      await run(await db.connect(), "RPUSH jobs a");
+      await untilBlocked(2);
+      await run(await db.connect(), "RPUSH jobs a; RPUSH batch 1; RPUSH batch 2");
+      expect(await next(mover)).toEqual(["1", "2"]);
       expect(await next(client)).toEqual(["jobs", "a"]);
-      const seconds = Number(
-        /BLPOP,jobs,([\d.]+)/.exec(String(await target.command("SLOWLOG", "GET", -1)))![1],
-      );
-      expect(seconds).toBeWithin(900, 1000);
+      const slowLog = String(await target.command("SLOWLOG", "GET", -1));
+      for (const pattern of [/BLPOP,jobs,([\d.]+)/, /LEFT,RIGHT,([\d.]+),EXACTLY/])
+        expect(Number(pattern.exec(slowLog)![1])).toBeWithin(900, 1000);
     },
     TIMEOUT_MS,
   );

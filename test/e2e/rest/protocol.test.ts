@@ -180,3 +180,11 @@ describe.each(variants(SERVERS, 0, 1))("in front of %s", (_name, start) => {
     await subscriber.unsubscribe();
   });
 });
+
+test("BLMOVEM waits for its whole batch", async () => {
+  const rest = await startRest(scope, loopback((await startSlotmesh(scope)).port));
+  const moved = rest.must("BLMOVEM", "{b}from", "{b}to", "LEFT", "RIGHT", 0, "EXACTLY", 2, "BULK");
+  await eventually(async () => String(await rest.must("INFO", "clients")).includes("blocked_clients:1\r"));
+  for (const element of ["a", "b"]) await rest.must("RPUSH", "{b}from", element);
+  expect(await moved).toEqual(["a", "b"]);
+});

@@ -250,26 +250,12 @@ test("RESTORE validates the NACKed IDs and the idempotence state", () => {
     plain(engine.run("RESTORE", "s", 0, payload([...head, ...tail], 14), "REPLACE").reply.value);
   const valid = [...nackedIds(2, 1), ...PRODUCERS];
   expect(restore(...valid)).toBe("OK");
+  const restored = dump(engine);
   const damaged = [
     ...[[], [2], [2, 2], [2, 3], [2, 4], [2, 1, 3]].map((ids) => nackedIds(...ids).concat(NO_PRODUCERS)),
     ...[0, 1].map((setting) => nackedIds(2, 1).concat(PRODUCERS.with(setting, 0))),
     ...valid.map((_, length) => valid.slice(0, length)),
   ];
   for (const tail of damaged) expect(restore(...tail)).toBe("-ERR Bad data format");
-  expect(dump(engine)).toEqual(original);
-});
-
-test("idempotence is refused for clients, and a replay keeps each entry once", () => {
-  const [master, replica] = [new InProcess(), replayingEngine()];
-  for (const line of [
-    "XADD s IDMP p i 1 f v",
-    "XADD s IDMP p i * f v",
-    "XADD s IDMPAUTO p 2 f v",
-    "XCFGSET s IDMP-MAXSIZE 5",
-    "XIDMPRECORD s p i 1",
-  ]) {
-    expect(ask(master, line)).toMatch(/^-ERR stream idempotence .* is not supported$/);
-    expect(String(ask(replica, line))).not.toStartWith("-");
-  }
-  expect([ask(master, "XLEN s"), ask(replica, "XLEN s")]).toEqual([0, 2]);
+  expect(dump(engine)).toEqual(restored);
 });

@@ -64,7 +64,7 @@ export class ShardReplicator {
   ) {
     this.snapshot = new ShardSnapshot(shard, parts.decoder);
     this.#master = new SourceMaster(shard);
-    this.#translator = new Translator(shard, parts.selection, parts.writer, parts.shift);
+    this.#translator = new Translator(shard, parts.selection, parts.writer, parts.decoder, parts.shift);
     this.#applier = new Applier(parts);
     this.#repairs = new Repairs(parts, this.#applier.diverged);
     this.#resumption = new Resumption(shard);

@@ -18,6 +18,7 @@ import type { TargetWriter } from "../../target/writer.ts";
 import type { Change, KeyName, Replay, Unit } from "./changes.ts";
 import { expiriesOf } from "./expiry-times.ts";
 import { omitsGroupCounters } from "./group-counters.ts";
+import { type ProducerSupport, splitIdempotentAdd } from "./idempotent-adds.ts";
 import type { StreamCommand } from "./stream-parser.ts";
 import { isRediSearchCommand } from "../../../rdb/indexes/redisearch-commands.ts";
 import { databaseOfChange, parseIndexChange } from "../../../rdb/indexes/stored-index.ts";
@@ -45,6 +46,7 @@ export class Translator {
     private readonly shard: CopiedShard,
     private readonly selection: Selection,
     private readonly target: Pick<TargetWriter, "slotOf">,
+    private readonly producers: ProducerSupport,
     private readonly shift = ExpiryShift.NONE,
   ) {
     this.#owns = ownershipOf(shard);
@@ -102,6 +104,8 @@ export class Translator {
     if (row === undefined || !findKeysBySpecs(commandTable, id, args, this.#found))
       return this.#isSkipped(database) ? [] : [{ type: "unknown", database, args }];
     if (row.fullName === "ts.madd") return this.#splitSamples(args, database);
+    const adds = row.fullName === "xadd" ? splitIdempotentAdd(args, this.producers) : undefined;
+    if (adds !== undefined) return adds.flatMap((request) => this.#keyed(row, args, request, database));
     const isSplittable = policyOf(row.command, "request") === "multi_shard";
     return isSplittable ? this.#split(args, database) : this.#keyed(row, args, encoded, database);
   }

@@ -28,9 +28,12 @@ const encode = (lines: readonly string[]): Uint8Array =>
   joinBytes(lines.map((line) => encodeRequest(line.split(" ").map((word) => word.replaceAll("_", " ")))));
 
 const translatorOf = (shard = SINGLE, options: SelectionOptions = {}, isCluster = true): Translator =>
-  new Translator(shard, new Selection(options), {
-    slotOf: (database, key) => (isCluster ? keySlot(shard, database, key) : 0),
-  });
+  new Translator(
+    shard,
+    new Selection(options),
+    { slotOf: (database, key) => (isCluster ? keySlot(shard, database, key) : 0) },
+    { streamVersion: 14, contentId: (fields) => joinBytes(fields) },
+  );
 
 const changesOf = (translator: Translator, ...lines: string[]): Change[] =>
   new StreamParser(0).feed(encode(lines)).flatMap((command) => translator.translate(command)?.changes ?? []);
@@ -193,4 +196,14 @@ test("in a pinned database, a master owns every key, and a command may have any 
   const merging = translatorOf(pinned, { mappedDatabases: new Map([[1, 0]]) });
   expect(translate(merging, "SELECT 1", "RENAME a b")).toEqual(["recopy 1:a 1:b"]);
   expect(() => translate(translatorOf(pinned), "SELECT 2", "SET b 1")).toThrow("another master's slot");
+});
+
+test.each([
+  ["XADD s IDMP p i 1-0 f v", ["XADD s 1-0 f v", "XIDMPRECORD s p i 1-0"]],
+  ["XADD s MAXLEN = 5 IDMPAUTO p 1-0 f v", ["XADD s MAXLEN = 5 1-0 f v", "XIDMPRECORD s p fv 1-0"]],
+  ["XADD s IDMP p i * f v", []],
+  ["XADD s 1-0 IDMP p i v", ["XADD s 1-0 IDMP p i v"]],
+])("%s becomes commands that a client may send", (line, expected) => {
+  const requests = changesOf(translatorOf(), line).map((change) => byteText((change as Replay).request));
+  expect(requests).toEqual(expected.map((each) => byteText(encode([each]))));
 });
