@@ -1,5 +1,5 @@
-// The forms of the JSON, Bloom filter and search commands.
-import { consumes, type Form, reads, writes } from "./form.ts";
+// The forms of the JSON, Bloom filter, sketch, time series and search commands.
+import { consumes, type Form, reads, ten, writes } from "./form.ts";
 
 const DOCUMENT =
   'JSON.SET doc:# $ {"name":"Ann","age":30,"active":true,"tags":[1,2,3],"home":{"city":"Oslo"}}';
@@ -8,6 +8,11 @@ const CUCKOO = "CF.INSERT cuckoo:# CAPACITY 64 ITEMS a b c";
 const COUNT_MIN = "CMS.INITBYDIM counts:# 20 4";
 const TOP_K = "TOPK.RESERVE top:# 3; TOPK.ADD top:# a b c";
 const T_DIGEST = "TDIGEST.CREATE digest:# COMPRESSION 10; TDIGEST.ADD digest:# 1 2 3 4 5";
+const SERIES =
+  "TS.CREATE series:# LABELS sensor s# unit celsius; " +
+  `TS.MADD ${ten((i) => `series:# ${(i + 1) * 1000} 2${i}.5`)}`;
+const SERIES_PAIR = `${SERIES}; TS.CREATE mean:#`;
+const RULE = "TS.CREATERULE series:# mean:# AGGREGATION avg 5000";
 const PRODUCT = "HSET item:# title `red shoe model#` kind shoe price # vector aaaabbbb";
 const INDEXED = {
   keys: 256,
@@ -114,6 +119,32 @@ export const MODULE_FORMS: readonly Form[] = [
     "TDIGEST.RESET digest:#",
     { requests: "TDIGEST.CREATE new:# COMPRESSION 10", misses: true },
   ]),
+  ...reads(SERIES, [
+    "TS.GET series:#",
+    "TS.INFO series:#",
+    "TS.RANGE series:# - +",
+    "TS.RANGE series:# - + AGGREGATION avg 5000",
+    "TS.REVRANGE series:# - + COUNT 3",
+    "TS.NRANGE 2 series:# series:0 - +",
+    "TS.NREVRANGE 2 series:# series:0 - + COUNT 3",
+    "TS.READ series:# 8000",
+    "TS.MGET FILTER sensor=s#",
+    "TS.MRANGE - + FILTER sensor=s#",
+    "TS.MREVRANGE - + COUNT 3 FILTER sensor=s#",
+    "TS.QUERYINDEX sensor=s#",
+    "TS.QUERYLABELS LABELS FILTER sensor=s#",
+  ]),
+  ...consumes(SERIES, [
+    "TS.ADD series:# 11000 21.5",
+    "TS.MADD series:# 11000 21.5 series:# 12000 22",
+    "TS.INCRBY series:# 1",
+    "TS.DECRBY series:# 1",
+    "TS.DEL series:# 2000 4000",
+    "TS.ALTER series:# RETENTION 60000",
+    { requests: "TS.CREATE new:# LABELS sensor s#", misses: true },
+  ]),
+  ...consumes(SERIES_PAIR, [RULE]),
+  ...consumes(`${SERIES_PAIR}; ${RULE}`, ["TS.DELETERULE series:# mean:#"]),
   ...reads(PRODUCT, [
     { requests: "FT.SEARCH items model#", ...INDEXED },
     { requests: "FT.AGGREGATE items * GROUPBY 1 @kind REDUCE COUNT 0", ...INDEXED },
