@@ -6,6 +6,7 @@ import type { Head, View } from "../../engine/series/store.ts";
 import { decodeLabels } from "../../engine/series/texts.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { ReplyError } from "../../resp/errors.ts";
+import { commandTable } from "../families.ts";
 import { allowsRow } from "../permissions.ts";
 import type { Row } from "../table.ts";
 import type { Scope } from "./context.ts";
@@ -26,8 +27,8 @@ export function findMatches(reading: Reading, row: Row, selection: Selection, sc
   const { store } = reading;
   const entries = store.match(selection.matchers, scope.slots);
   const heads = entries.map((entry) => store.headOf(entry));
-  if (selection.kind === "keys") return listKeys(heads);
   const isReadable = readableBy(row, scope);
+  if (selection.kind === "keys") return listKeys(mayListKeys(scope) ? heads : heads.filter(isReadable));
   if (selection.kind === "labels") return listLabels(heads, selection.label, isReadable);
   if (!heads.every(isReadable)) throw UNREADABLE;
   const views = entries.map((entry) => reading.view(entry, selection.withLatest));
@@ -41,6 +42,14 @@ function readableBy(row: Row, { user, database }: Scope): (head: Head) => boolea
   if (selectors.some(({ keys }) => keys.includes("*", READ))) return () => true;
   return ({ key }) => selectors.some(({ keys }) => keys.allows(bytesOf(key), 0, key.length, READ));
 }
+
+/** Redis shows all matching keys to any user. That reveals nothing new only if the user can list keys anyway. */
+const mayListKeys = ({ user, database }: Scope): boolean =>
+  user.rules.selectors.some(
+    (each) =>
+      each.allowsDatabase(database) &&
+      ["keys", "scan"].some((name) => allowsRow(each, commandTable.named(name)!)),
+  );
 
 const named = (key: string): Match => ({ key, labels: "", rows: NO_ROWS });
 

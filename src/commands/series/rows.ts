@@ -27,7 +27,7 @@ const BY_LABELS = {
   coversCluster: true,
   usesDatabase: true,
 } as const;
-const RULE_KEYS = [keysFrom(1, 1, 1, "RW", "update")];
+const RULE_KEYS = [keysFrom(1, 1, 1, "RW", "access", "update")];
 
 const ONE_SAMPLE =
   "O(R) for R rules. A late sample takes O(N) for N samples in its chunk and in its buckets.";

@@ -143,6 +143,9 @@ scenario("series are joined and reduced by their times", async (sim) => {
     ["TS.MGET FILTER rack!=1", "-ERR TSDB: please provide at least one matcher"],
     ["ACL SETUSER default resetkeys ~a", "OK"],
     ["TS.QUERYLABELS LABELS", "site"],
+    ["TS.QUERYINDEX site=oslo", "a, b"],
+    ["ACL SETUSER default -keys -scan", "OK"],
+    ["TS.QUERYINDEX site=oslo", "a"],
     ["TS.MGET FILTER site=oslo rack=", "a, 4294967297, 1E16"],
     [
       "TS.MGET FILTER site=oslo",

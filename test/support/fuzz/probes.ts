@@ -278,6 +278,11 @@ const USES: Readonly<Record<string, readonly Use[]>> = {
     (_r, _k, text) => ["CMS.QUERY", "k", text],
     (r) => ["CMS.MERGE", "k", 1, "k", "WEIGHTS", some(r)],
   ],
+  "TSDB-TYPE": [
+    (r) => ["TS.MADD", "k", r.below(5000), some(r), "k", r.below(50), some(r)],
+    (r) => ["TS.DEL", "k", r.below(2000), r.below(5000)],
+    (r) => [r.pick(["TS.GET", "TS.INFO"]), "k"],
+  ],
   "TopK-TYPE": [
     (r, _k, text) => ["TOPK.INCRBY", "k", text, some(r)],
     (r, _k, text) => [r.pick(["TOPK.ADD", "TOPK.COUNT", "TOPK.QUERY"]), "k", text],

@@ -25,9 +25,7 @@ function isFamily(value: unknown): value is Family {
 const each = test.each(commandTable.rows.map((row) => [row.fullName, row] as const));
 
 each("%s has a lowercase name and is found by a case-insensitive lookup", (_, { id, command, container }) => {
-  expect(command.name).toMatch(
-    command.flags.includes("module") ? /^[a-z]+\.[a-z_]+$/ : /^[a-z][a-z0-9_-]*$/,
-  );
+  expect(command.name).toMatch(command.flags.includes("module") ? /^[a-z]+\.[a-z_]+$/ : /^[a-z][a-z0-9_-]*$/);
   const bytes = Buffer.from(command.name.toUpperCase());
   expect(commandTable.lookup(bytes, 0, bytes.length, container?.id)).toBe(id);
 });
@@ -67,6 +65,9 @@ const LOOSE_ARITY: ReadonlySet<string> = new Set([
   "hotkeys|start",
   "json.arrappend",
   "pfmerge",
+  "ts.createrule",
+  "ts.mrange",
+  "ts.mrevrange",
 ]);
 
 each("%s has a syntax that matches its arity and key specs", (_, row) => {

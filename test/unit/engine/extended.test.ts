@@ -97,7 +97,7 @@ describe.each([1, 1000])("a file in chunks of %d bytes", (chunkBytes) => {
   test.each([
     ["SampleLog", 0],
     ["SampleLog", 3],
-    ["TSDB-TYPE", 1],
+    ["graphdata", 1],
   ])("is refused for the module type %s in version %d, like RESTORE", (name, version) => {
     const form = moduleForm(name, version, [integerField(0), doubleField(0)]);
     expect(() => loadFile(engine, form, chunkBytes)).toThrow(unsupported(name));

@@ -20,6 +20,9 @@ const LEARNED_COMMAND_DENIED = new ReplyError(
 const UNNAMED_KEYS_DENIED = new ReplyError(
   "NOPERM the proxy cannot limit a search command to some keys: this requires a user with '~* +@search'",
 );
+const LABELS_DENIED = new ReplyError(
+  "NOPERM the proxy cannot limit a selection by labels to some keys: this requires a user with '%R~*'",
+);
 
 /** A client's user and selected database. */
 export interface Requester {
@@ -44,6 +47,9 @@ export function refusalOf(client: Requester, id: number, args: Args): ReplyError
   if (denial !== undefined) return requestDenied(denial, row);
   const { findKeys, equivalents } = row.command;
   if (equivalents !== undefined && !canUseAllKeys(client, row)) return UNNAMED_KEYS_DENIED;
+  const selectsByLabels = row.group === "timeseries" && row.command.coversCluster === true;
+  if (selectsByLabels && !permissions.canReadAllKeys(client.user, client.profile.database, id, args))
+    return LABELS_DENIED;
   if (findKeys !== undefined && !hasUnambiguousKeys(findKeys, args)) return SYNTAX;
   return hasSortPatterns(row) ? sortRefusalOf(client, row, args) : undefined;
 }

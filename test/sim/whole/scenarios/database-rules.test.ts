@@ -91,3 +91,19 @@ scenario("a proxy that may not pass on the rules serves no confined client", asy
   expect(await (await logIn(proxy)).call("GET", "own")).toMatch(CANNOT_CONFINE);
   expect(await (await proxy.connect(2)).call("GET", "own")).toBeNull();
 });
+
+scenario("the proxy lets only a user who may read all keys select time series by labels", async (sim) => {
+  const { users } = usersWith("db=2");
+  const { proxy } = await startBoth(sim, { users: { ...users, narrow: "on nopass ~own:* +@all" } });
+  await (await proxy.connect(0)).must("TS.ADD", "other:0", 1, 1, "LABELS", "site", "oslo");
+  await (await proxy.connect(2)).must("TS.ADD", "other:2", 1, 1, "LABELS", "site", "oslo");
+  expect(await (await logIn(proxy)).must("TS.QUERYINDEX", "site=oslo")).toEqual(["other:2"]);
+  const narrow = await proxy.connect(0);
+  await narrow.must("AUTH", "narrow", "x");
+  for (const database of [0, 2]) {
+    await narrow.must("SELECT", database);
+    expect(await narrow.call("TS.MGET", "FILTER", "site=oslo")).toContain(
+      "cannot limit a selection by labels",
+    );
+  }
+});
