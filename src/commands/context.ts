@@ -23,7 +23,7 @@ import type { HotKeys } from "./hot-keys.ts";
 import type { PermissionCheck } from "./permissions.ts";
 import type { Databases, DatabaseScope } from "./databases.ts";
 import type { Scripting, Functions } from "./scripts.ts";
-import type { TimeSeries } from "./series/context.ts";
+import type { TimeSeries } from "./time-series.ts";
 import type { CommandTable } from "./table.ts";
 import type { PubSub, Subscriptions } from "./subscriptions.ts";
 import type { TrackingState, Tracking } from "./tracking.ts";

@@ -173,7 +173,7 @@ export class SeriesValue extends Series {
 
 function register(): ExtendedKind {
   const kind = registerKind<SeriesValue>("TSDB-TYPE", "raw", RDB_VERSION);
-  // The code of an event has room for only so many types.
+  // The code of a ready event is EVENT_READY plus the type, and must stay below the next code.
   if (TYPE_EXTENDED + kind.index >= EVENT_STREAM_REMOVED) unreachable();
   kind.isAwaited = true;
   Series.kindIndex = kind.index;

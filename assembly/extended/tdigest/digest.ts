@@ -1,5 +1,5 @@
 // A merging t-digest (Dunning and Ertl). Its first nodes are the centroids, sorted by mean. The other nodes are the
-// buffer, in order of arrival. A compression merges the buffer into the centroids.
+// buffer, in the order of their addition. A compression merges the buffer into the centroids.
 import { alloc } from "../../heap/heap";
 import { NODE_BYTES, Node, Nodes } from "./nodes";
 

@@ -9,7 +9,7 @@ import { ReplyError } from "../../resp/errors.ts";
 import { commandTable } from "../families.ts";
 import { allowsRow } from "../permissions.ts";
 import type { Row } from "../table.ts";
-import type { Scope } from "./context.ts";
+import type { Scope } from "../time-series.ts";
 import type { SampleSelection, Selection } from "./selection.ts";
 
 const UNREADABLE = new ReplyError(

@@ -7,7 +7,7 @@ import { wrongArgumentCount } from "../../resp/errors.ts";
 import type { Context } from "../context.ts";
 import type { Handler } from "../row.ts";
 import { wordsOf } from "../search/handlers.ts";
-import type { LabelCommand } from "./context.ts";
+import type { LabelCommand } from "../time-series.ts";
 import { join } from "./merging.ts";
 import { Output } from "./output.ts";
 import { parseRange } from "./range.ts";

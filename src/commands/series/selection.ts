@@ -1,7 +1,7 @@
 // Parses the commands that select series by their labels.
 import { type Aggregator, AGGREGATORS, type Matcher, type Range } from "../../engine/series/model.ts";
 import { wrongArgumentCount } from "../../resp/errors.ts";
-import type { LabelCommand } from "./context.ts";
+import type { LabelCommand } from "../time-series.ts";
 import { parseRange } from "./range.ts";
 import { fail, Words } from "./words.ts";
 

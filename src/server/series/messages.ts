@@ -1,6 +1,6 @@
 // The words of REPLCONF SERIES. A response has the form of search's responses (search/cluster/messages.ts).
 import type { SlotBitmap } from "../../cluster/bus/message.ts";
-import { LABEL_COMMANDS, type LabelCommand } from "../../commands/series/context.ts";
+import { LABEL_COMMANDS, type LabelCommand } from "../../commands/time-series.ts";
 import type { Match } from "../../commands/series/matches.ts";
 import { rowBytesOf } from "../../engine/series/model.ts";
 import { alignedCopyOf } from "../../engine/series/reading.ts";

@@ -2,7 +2,7 @@
 // selection by labels runs on this node alone or on all shards.
 import type { Users } from "../../acl/users.ts";
 import type { Client } from "../../commands/context.ts";
-import type { LabelCommand, Query, TimeSeries } from "../../commands/series/context.ts";
+import type { LabelCommand, Query, TimeSeries } from "../../commands/time-series.ts";
 import { writeMatches } from "../../commands/series/listing.ts";
 import { findMatches, type Match } from "../../commands/series/matches.ts";
 import { Output } from "../../commands/series/output.ts";

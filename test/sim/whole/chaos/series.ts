@@ -12,7 +12,7 @@ const LATENESS_MS = 501;
 const CHUNK_BYTES = 48;
 
 /**
- * Creates both series anew if one of them is missing, and adds a sample. A plain TS.ADD after a loss of writes leaves a
+ * Creates both series again if one of them is missing, and adds a sample. A plain TS.ADD after a loss of writes leaves a
  * source without a destination.
  */
 const CREATE_AND_ADD = `
