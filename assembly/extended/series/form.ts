@@ -46,7 +46,7 @@ export const enum RuleField {
   Destination,
   Size,
   Alignment,
-  Aggregator,
+  AggregatorCode,
   Start,
   HasSamples,
 }

@@ -155,10 +155,10 @@ function loadRuleField(cell: usize, field: RuleField): i32 {
   const value = Field.integer;
   if (field == RuleField.Size) rule.size = value;
   else if (field == RuleField.Alignment) rule.alignment = value;
-  else if (field == RuleField.Aggregator) rule.aggregator = <i32>value;
+  else if (field == RuleField.AggregatorCode) rule.aggregator = <i32>value;
   else if (field == RuleField.Start) rule.start = value;
   else rule.summary().count = f64(value != 0);
-  if (field == RuleField.Aggregator) return statusOf(value - 1 < <u64>Aggregator.CountAll);
+  if (field == RuleField.AggregatorCode) return statusOf(value - 1 < <u64>Aggregator.CountAll);
   return statusOf(rule.size != 0 && (value <= MAX_TIME || (field == RuleField.Start && value == NO_BUCKET)));
 }
 

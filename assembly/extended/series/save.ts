@@ -86,7 +86,7 @@ function saveRule(series: Series, index: u32, cursor: Cursor): void {
   if (field == RuleField.Destination) setText(rule.key());
   else if (field == RuleField.Size) Field.setInteger(rule.size);
   else if (field == RuleField.Alignment) Field.setInteger(rule.alignment);
-  else if (field == RuleField.Aggregator) Field.setInteger(rule.aggregator);
+  else if (field == RuleField.AggregatorCode) Field.setInteger(rule.aggregator);
   else if (field == RuleField.Start) Field.setInteger(rule.start);
   else if (field == RuleField.HasSamples) Field.setInteger(u64(rule.summary().isUsedBy(rule.aggregator)));
   else if (rule.aggregator == Aggregator.Twa) saveTwa(rule, field - RULE.length);

@@ -21,7 +21,8 @@ export const NO_BUCKET: u64 = u64.MAX_VALUE;
 /** What a second sample at the same time does. The numbers are those of the RDB form. */
 export const enum Policy {
   Unset,
-  Block,
+  /** BLOCK. */
+  Refuse,
   Last,
   First,
   Min,

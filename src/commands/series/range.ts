@@ -40,19 +40,17 @@ export function parseRange(words: Words, place: RangePlace): ParsedRange {
     alignAt === undefined ? 0n : parseAlignment(words, alignAt + 1, at, aggregations.length > 0);
   const values = parseValues(words, find("filter_by_value"));
   const times = parseTimes(words, find("filter_by_ts"));
-  const plain = {
+  const isReverse = words.command.includes("rev");
+  const rangeOf = (buckets?: Omit<Aggregation, "alignmentMs">): Range => ({
     from,
     to,
-    isReverse: words.command.includes("rev"),
+    isReverse,
     count,
     times,
     values,
-    aggregation: undefined,
-  };
-  const [first = plain, ...others] = aggregations.map((each) => ({
-    ...plain,
-    aggregation: { ...each, alignmentMs },
-  }));
+    aggregation: buckets && { ...buckets, alignmentMs },
+  });
+  const [first = rangeOf(), ...others] = aggregations.map(rangeOf);
   return { ranges: [first, ...others], withLatest: find("latest") !== undefined };
 }
 

@@ -89,7 +89,7 @@ scenario("a write to a source notifies and unwatches its destination", async (si
   const [listener, watcher] = [await connect(server), await connect(server)];
   const events: string[] = [];
   listener.onPush = (push) => void events.push(flatText(push).replace(/.*:ts\.(.*), /, "$1 "));
-  await listener.call("PSUBSCRIBE", "__keyevent@0__:*");
+  await listener.must("PSUBSCRIBE", "__keyevent@0__:*");
   for (const line of [
     "TS.ADD a 1 1",
     "TS.CREATE d",
@@ -97,10 +97,10 @@ scenario("a write to a source notifies and unwatches its destination", async (si
     "TS.INCRBY a 1 TIMESTAMP 2",
   ])
     await send(server, line);
-  await watcher.call("WATCH", "d");
+  await watcher.must("WATCH", "d");
   for (const line of ["TS.MADD a 10 1", "TS.ALTER a", "TS.DELETERULE a d", "TS.DEL a - +"])
     await send(server, line);
-  await watcher.call("MULTI");
+  await watcher.must("MULTI");
   expect(await watcher.call("EXEC")).toBeNull();
   const expected =
     "add a,create d,createrule:src a,createrule:dest d,incrby a,add:dest d,add a,alter a,deleterule:src a,deleterule:dest d,del a";
@@ -111,7 +111,7 @@ scenario("a write to a source notifies and unwatches its destination", async (si
 scenario("TS.READ waits for enough samples, and returns what exists after its timeout", async (sim) => {
   const server = await startStandalone(sim, 1);
   const [tail, patient] = [await connect(server), await connect(server)];
-  await patient.call("SELECT", 1);
+  await patient.must("SELECT", 1);
   await send(patient, "TS.ADD a 7 7");
   await send(server, "TS.ADD a 1 1");
   const replies = [

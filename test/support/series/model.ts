@@ -58,9 +58,10 @@ export function aggregate(samples: Sample[], buckets: Buckets, from = 0, to = In
   if (samples.length === 0) return [];
   const { aggregator, size, fillsEmpty } = buckets;
   const [first, last] = [Math.max(from, samples[0]![0]), Math.min(to, samples.at(-1)![0])];
+  if (first > last) return [];
   const numbers = samples.filter(isNumber);
   const rows: number[][] = [];
-  for (let start = bucketStart(buckets, first); first <= last && start <= last; start += size) {
+  for (let start = bucketStart(buckets, first); start <= last; start += size) {
     const isEarly = ([time]: Sample): boolean => time < start + size && time <= to;
     const inside = samples.filter((sample) => sample[0] >= Math.max(start, from) && isEarly(sample));
     const isUsed = (sample: Sample): boolean =>

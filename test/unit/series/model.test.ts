@@ -74,7 +74,7 @@ test("a range equals its definition", () =>
           : undefined;
         const rows =
           buckets === undefined
-            ? samples.filter(([time]) => time >= from && time <= to).map((sample) => [...sample])
+            ? samples.filter(([time]) => time >= from && time <= to).map((sample) => Array.from(sample))
             : aggregate(samples, buckets, from, to);
         const count = random.pick([1, 3, 30, 9999]);
         let options = `${from} ${to}${filter} COUNT ${count}`;

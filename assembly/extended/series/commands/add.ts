@@ -192,7 +192,7 @@ function isIgnored(series: Series, lastTime: u64, lastValue: f64): bool {
 }
 
 function canMerge(policy: Policy, old: f64, value: f64): bool {
-  return policy != Policy.Block && (policy < Policy.Min || isNaN(old) == isNaN(value));
+  return policy != Policy.Refuse && (policy < Policy.Min || isNaN(old) == isNaN(value));
 }
 
 function merged(policy: Policy, old: f64, value: f64): f64 {

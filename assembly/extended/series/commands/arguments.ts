@@ -77,7 +77,7 @@ export function indexOfWord(word: string, from: u32): u32 {
 
 /** Returns `Policy.Unset` for an unknown name. */
 export function policyAt(index: u32): Policy {
-  for (let policy = Policy.Block; policy <= Policy.Sum; policy++)
+  for (let policy = Policy.Refuse; policy <= Policy.Sum; policy++)
     if (isWord(index, unchecked(POLICY_NAMES[policy]))) return policy;
   return Policy.Unset;
 }

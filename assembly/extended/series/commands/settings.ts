@@ -11,7 +11,7 @@ import { Policy, Series } from "../series";
 import { SERIES } from "../value";
 
 /** `ts-duplicate-policy`, for a loaded series that has no policy of its own. */
-export let defaultPolicy: Policy = Policy.Block;
+export let defaultPolicy: Policy = Policy.Refuse;
 
 export function seriesSetDefaultPolicy(policy: Policy): void {
   defaultPolicy = policy;

@@ -24,7 +24,7 @@ scenario("LMOVEM notifies of one push and one pop", async (sim) => {
   const server = await startStandalone(sim, 1, { "notify-keyspace-events": "Elg" });
   await run(server, "RPUSH a 1 2");
   const client = await connect(server);
-  await client.call("PSUBSCRIBE", "*");
+  await client.must("PSUBSCRIBE", "*");
   await run(server, "LMOVEM a b LEFT RIGHT COUNT 5 BULK");
   await client.must("PING");
   const events = [
