@@ -1,7 +1,6 @@
 // Benchmarks the latency that other clients see on the source and target nodes during the atomic migration of
 // a slot with one 1 GiB hash. The slot migrates back and forth. The baseline is the latency in the idle
 // period before each migration.
-import { fileURLToPath } from "node:url";
 import { must } from "../test/support/client.ts";
 import type { Scope } from "../test/support/cleanup.ts";
 import { tagsFor } from "../test/support/load/slots.ts";
@@ -10,6 +9,7 @@ import { migrateSlots } from "../test/support/migration/atomic-migration.ts";
 import { feed } from "./feed.ts";
 import { processorMs, withScope } from "./load.ts";
 import { Masters } from "./masters.ts";
+import { PacedProber, type PacedWaits } from "./paced-probe.ts";
 import { type Findings, median, type Options, type Table, times } from "./report.ts";
 
 const BYTES = 2 ** 30;
@@ -25,53 +25,9 @@ const RANDOM_TEXT = Buffer.from(crypto.getRandomValues(new Uint8Array(49_152)))
 const SMALL_BYTES = 256;
 const LARGE_BYTES = 262_144;
 
-interface Waits {
-  readonly p999Ms: number;
-  readonly worstMs: number;
-  readonly workMs: number;
-}
-
-class Prober {
-  readonly #output;
-
-  private constructor(private readonly child: Bun.Subprocess<"pipe", "pipe">) {
-    this.#output = child.stdout.getReader();
-  }
-
-  static async start(scope: Scope, servers: readonly { port: number; pid: number }[]): Promise<Prober> {
-    const file = fileURLToPath(new URL("paced-prober.ts", import.meta.url));
-    const words = servers.flatMap(({ port, pid }) => [String(port), String(pid)]);
-    const child = Bun.spawn([process.execPath, file, ...words], {
-      stdin: "pipe",
-      stdout: "pipe",
-    });
-    scope.defer(() => child.kill());
-    const prober = new Prober(child);
-    await prober.#line();
-    return prober;
-  }
-
-  /** Returns each server's latencies since the previous call. */
-  async waits(): Promise<readonly Waits[]> {
-    this.child.stdin.write("\n");
-    await this.child.stdin.flush();
-    return JSON.parse(await this.#line()) as readonly Waits[];
-  }
-
-  async #line(): Promise<string> {
-    let text = "";
-    while (!text.endsWith("\n")) {
-      const { done, value } = await this.#output.read();
-      if (done) throw new Error(`the prober exited: ${text}`);
-      text += Buffer.from(value).toString();
-    }
-    return text;
-  }
-}
-
 interface NodeResult {
-  readonly idle: Waits;
-  readonly moving: Waits;
+  readonly idle: PacedWaits;
+  readonly moving: PacedWaits;
   /** CPU usage during the migration, as a fraction of one core. */
   readonly share: number;
 }
@@ -94,7 +50,7 @@ async function moves(scope: Scope, fieldBytes: number, bytes: number, rounds: nu
     { server: masters.source, node: masters.nodes[0]! },
     { server: masters.target, node: masters.nodes[3]! },
   ].map(({ server: { port, child }, node: { id } }) => ({ port, id, pid: child.pid }));
-  const prober = await Prober.start(scope, ends);
+  const prober = await PacedProber.start(scope, ends);
   const found: Move[] = [];
   for (let move = 0; move < 2 * rounds; move++) {
     const isReturnTrip = move % 2 === 1;

@@ -44,6 +44,7 @@ import { run as runtimes } from "./runtimes.ts";
 import { run as scripts } from "./scripts.ts";
 import { run as search } from "./search.ts";
 import { run as sentinel } from "./sentinel.ts";
+import { run as series } from "./series.ts";
 import { run as start } from "./start.ts";
 import { run as survey } from "./survey/index.ts";
 import { run as table } from "./table.ts";
@@ -135,6 +136,13 @@ export const CASES: Readonly<Record<string, Case>> = {
     seconds: 100,
     topic: "CPU time of JSON and Bloom filter commands, and memory per document",
     needs: [BENCHMARK_PROGRAM],
+    rounds: 5,
+  },
+  series: {
+    run: series,
+    seconds: 50,
+    topic: "bytes per time series sample, TS.ADD against XADD, and large queries",
+    needs: ["redis-server"],
     rounds: 5,
   },
   search: {
