@@ -5,7 +5,7 @@
 // expired on the target. A recopied key is ahead of the stream, so its commands up to that point are skipped.
 import { EXEC, MULTI } from "../../../log/record-stream.ts";
 import { joinBytes } from "../../../resp/copies.ts";
-import { ReplyError } from "../../../resp/errors.ts";
+import { ID_TOO_SMALL, ReplyError } from "../../../resp/errors.ts";
 import type { ReplyValue } from "../../../resp/reply-reader.ts";
 import type { TargetWriter } from "../../target/writer.ts";
 import type { FollowOptions } from "../model.ts";
@@ -35,6 +35,10 @@ interface Sent {
 const hasError = (reply: ReplyValue | undefined): boolean =>
   reply instanceof ReplyError || (Array.isArray(reply) && reply.some((item) => item instanceof ReplyError));
 
+/** A slotmesh master propagates a producer's retry with the ID of the original entry, which the target rejects. */
+const isRejectedRetry = ({ effect }: Replay, reply: ReplyValue | undefined): boolean =>
+  effect === "idempotent" && reply instanceof ReplyError && reply.message === ID_TOO_SMALL.message;
+
 export class Applier {
   readonly diverged = new DivergedKeys();
   /** Counts the changes, except the source's deletions of keys and fields that have expired. */
@@ -62,9 +66,9 @@ export class Applier {
       const isDoubtful = (key: Uint8Array): boolean =>
         this.diverged.has(database, key, offset) ||
         (effect === "transfer" ? expiries.mayExpire(key) : mayHaveExpired(key));
+      const hasFailed = hasError(reply) && !isRejectedRetry(replay, reply);
       // A removal has the right result even if the target has expired a part of its input.
-      if (hasError(reply) || (effect !== "removal" && inputs.some(isDoubtful)))
-        this.#markStale(replay, offset);
+      if (hasFailed || (effect !== "removal" && inputs.some(isDoubtful))) this.#markStale(replay, offset);
       for (const atMs of replay.expiries) for (const key of outputs) expiries.add(key, atMs);
       // A target whose clock is behind still has the key or field that the source has expired.
       if (effect !== "removal" || (reply !== 0 && !outputs.every(mayHaveExpired))) this.writes++;

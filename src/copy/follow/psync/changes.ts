@@ -22,8 +22,9 @@ export interface Replay {
    * - `removal`: DEL, UNLINK or HDEL, which a master also propagates for an expiry.
    * - `transfer`: the output inherits the input's expiry times, as in RENAME.
    * - `claim`: an XCLAIM whose effect on the group's counter is not in the stream. See group-counters.ts.
+   * - `idempotent`: an XADD whose entry the target may have already. See idempotent-adds.ts.
    */
-  readonly effect: "removal" | "transfer" | "claim" | "other";
+  readonly effect: "removal" | "transfer" | "claim" | "idempotent" | "other";
 }
 
 export type Change =

@@ -105,12 +105,19 @@ export class Translator {
       return this.#isSkipped(database) ? [] : [{ type: "unknown", database, args }];
     if (row.fullName === "ts.madd") return this.#splitSamples(args, database);
     const adds = row.fullName === "xadd" ? splitIdempotentAdd(args, this.producers) : undefined;
-    if (adds !== undefined) return adds.flatMap((request) => this.#keyed(row, args, request, database));
+    if (adds !== undefined)
+      return adds.flatMap((request) => this.#keyed(row, args, request, database, "idempotent"));
     const isSplittable = policyOf(row.command, "request") === "multi_shard";
     return isSplittable ? this.#split(args, database) : this.#keyed(row, args, encoded, database);
   }
 
-  #keyed(row: Row, args: Args, request: Uint8Array, database: number): Change[] {
+  #keyed(
+    row: Row,
+    args: Args,
+    request: Uint8Array,
+    database: number,
+    knownEffect?: Replay["effect"],
+  ): Change[] {
     const { keys, inputs, outputs } = this.#keysOf(row, args);
     const otherDatabase = otherDatabaseOf(row, args);
     if (otherDatabase !== undefined) {
@@ -121,7 +128,7 @@ export class Translator {
     const written = this.selectWritten(database, outputs);
     const expiries = expiriesOf(row, args);
     const slot = this.#slotOf(database, keys[0]!);
-    const effect = this.#effectOf(row, keys.length);
+    const effect = knownEffect ?? this.#effectOf(row, keys.length);
     const canReplay =
       expiries !== undefined &&
       !this.#needsShift(database, keys[0]!, expiries) &&
