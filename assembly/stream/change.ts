@@ -139,8 +139,10 @@ function rejectDuplicate(first: u32, ms: u64, seq: u64): i32 {
   if (isReplayed()) return isReplayedDuplicate(known, ms, seq) ? countReplayedDuplicate() : IS_NEW;
   if (known == null) return IS_NEW;
   if (!reserveResolved()) return REFUSED_OUT_OF_MEMORY;
-  Idempotence.of(openedStream)!.duplicates++;
   replyId(known.ms, known.seq);
+  // After XSETID has lowered the last ID, a node that has forgotten the message would accept the original ID.
+  if (isIdBefore(Stream.lastMs(openedStream), Stream.lastSeq(openedStream), known.ms, known.seq)) return 0;
+  Idempotence.of(openedStream)!.duplicates++;
   propagateUntrimmed(first, known.ms, known.seq);
   return RECORDED + 1;
 }

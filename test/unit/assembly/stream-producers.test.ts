@@ -97,6 +97,14 @@ test("a replica follows its master's decision, whatever it remembers", () => {
   expect(infoOf(replica)).toMatchObject({ length: 2, "iids-tracked": 0 });
 });
 
+test("a late replay adds no entry for a retry that came after XSETID had lowered the last ID", () => {
+  const [master, replica] = [newEngine(), newEngine(true)];
+  replica.memory.nowMs = master.memory.nowMs + 200_000;
+  for (const line of ["XADD s IDMP p i * f v", "XTRIM s MAXLEN 0", "XSETID s 1", "XADD s IDMP p i * f v"])
+    for (const record of master.must(...line.split(" ")).records) replica.must(...record);
+  expect([ask(master, "XLEN s"), ask(replica, "XLEN s")]).toEqual([0, 0]);
+});
+
 test("only a stream with producers needs a newer format, and an older reader gets the entries", () => {
   const [engine, ordinary] = [newEngine(), newEngine()];
   const format = (): number[] => [dump(engine)[0]!, engine.memory.wasm.rdbVersionForStreams()];
