@@ -78,8 +78,8 @@ export const isDecodingError = (error: unknown): error is OperatorError =>
 export class ValueDecoder extends ValueEngine {
   /**
    * The newest RDB version that a stream's payload may have. Version 10 lacks the active times of consumers, the
-   * versions before 13 lack idempotent producers, and those before 14 lack the order of the entries that XNACK has released. All other payloads have
-   * version 10. Default: 10, which every supported server reads.
+   * versions before 13 lack idempotent producers, and those before 14 lack the order of the entries that XNACK has
+   * released. All other payloads have version 10. Default: 10, which every supported server reads.
    */
   streamVersion: number = RDB_VERSION;
   readonly #payloads = new PayloadBuilder(this.rdb);

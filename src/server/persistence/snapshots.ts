@@ -82,7 +82,7 @@ export class Snapshots {
     return Math.max(this.requiredVersion(dialect), preferred);
   }
 
-  /** Like `oldestVersion`, but gives up the consumers' active times and the marks that XNACK leaves. */
+  /** Like `oldestVersion`, but gives up the consumers' active times, idempotent producers and the marks of XNACK. */
   requiredVersion(dialect: RdbDialect): number {
     if (!this.parts.keys.expiry.hasExpiringFields) return RDB_VERSION;
     return dialect === "valkey" ? RDB_VERSION_VALKEY : RDB_VERSION_FIELD_EXPIRY;

@@ -1,23 +1,34 @@
 // A retry of XADD … IDMP adds no entry, wherever the stream has gone: to another server, to a file, or through a tool.
 import { afterEach, expect, test } from "bun:test";
+import { Selection } from "../../../src/copy/selection.ts";
+import { verify } from "../../../src/copy/verify/verify.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
 import { takeBackup } from "../../support/copy/backups.ts";
 import { startDeployment } from "../../support/copy/deployments.ts";
 import { Following, runImport } from "../../support/copy/imports.ts";
+import { RecordingUi } from "../../support/copy/operator-ui.ts";
 import { restoreFile } from "../../support/copy/rdb-files.ts";
 import { eventually } from "../../support/eventually.ts";
 import { hasPeer, startPeer } from "../../support/peers.ts";
 import { attachReplica, untilCaughtUp } from "../../support/replication/replication.ts";
 import type { Plain } from "../../support/resp.ts";
-import { type Server, startRedis, startSlotmesh } from "../../support/servers.ts";
+import {
+  type Flags,
+  type Server,
+  type StartOptions,
+  startRedis,
+  startSlotmesh,
+} from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 
 const scope = fileScope();
 afterEach(() => scope.close());
 const FLAGS = { "cluster-enabled": "no", "repl-diskless-sync-delay": 0 };
-const start = (product: string): Promise<Server> =>
-  product === "redis" ? startPeer(scope, "redis", FLAGS) : startSlotmesh(scope, FLAGS);
+const start = (product: string, flags: Flags = {}, options: StartOptions = {}): Promise<Server> =>
+  product === "redis"
+    ? startPeer(scope, "redis", { ...FLAGS, ...flags }, options)
+    : startSlotmesh(scope, { ...FLAGS, ...flags }, options);
 
 /** Sends two messages, and returns their entry IDs. */
 const produce = async (client: Pick<Client, "must">, message: string): Promise<Plain[]> => [
@@ -59,6 +70,29 @@ test.skipIf(!hasPeer("redis"))(
   },
 );
 
+test.skipIf(!hasPeer("redis")).each([
+  ["redis", "slotmesh", "yes"],
+  ["redis", "slotmesh", "no"],
+  ["slotmesh", "redis", "yes"],
+  ["slotmesh", "redis", "no"],
+])("a retry after the AOF of %s is loaded by %s, aof-use-rdb-preamble %s", async (from, to, preamble) => {
+  const flags = { appendonly: "yes", "aof-use-rdb-preamble": preamble };
+  const writer = await start(from, flags);
+  const client = await writer.connect();
+  const rewritten = await produce(client, "rewritten");
+  await client.must("BGREWRITEAOF");
+  await eventually(async () =>
+    /aof_rewrite_in_progress:0\r\naof_rewrite_scheduled:0/.test(await client.text("INFO", "persistence")),
+  );
+  const appended = await produce(client, "appended");
+  await produce(client, "appended");
+  await writer.stop();
+  const loaded = await (await start(to, flags, { dir: writer.dir })).connect();
+  expect(await produce(loaded, "rewritten")).toEqual(rewritten);
+  expect(await produce(loaded, "appended")).toEqual(appended);
+  expect(await loaded.ask("XLEN", "s")).toBe(4);
+});
+
 test("Redis 7.0 loads the entries in a full sync, applies LMOVEM, and is named when it misses an XADD", async () => {
   const [server, other] = await Promise.all([start("slotmesh"), startRedis(scope, FLAGS)]);
   const master = await server.connect();
@@ -81,6 +115,11 @@ test("a retry after a backup and a restore", async () => {
   for (const options of [{}, { largeStreamBytes: 1 }]) {
     await target.empty();
     await restoreFile(directory, target, options);
+    const sides = [{ path: directory }, { server: target.target }] as const;
+    expect(await verify(...sides, { selection: new Selection() }, new RecordingUi())).toMatchObject({
+      differingKeys: 0,
+      a: { keys: 1 },
+    });
     expect(await produce(target.client, "m")).toEqual(ids);
   }
 });
@@ -100,9 +139,14 @@ test.skipIf(!hasPeer("redis")).each([
   await following.copied();
   const followed = await produce(source!.client, "followed");
   await eventually(async () => (await target!.client.must("XLEN", "s")) === 4);
+  await source!.client.must("CONFIG", "RESETSTAT");
   await produce(source!.client, "followed");
+  await source!.client.must("SET", "last", 1);
+  await eventually(async () => (await target!.client.must("EXISTS", "last")) === 1);
   await following.safe();
   await following.finish();
+  // A retry must not make the import copy the whole stream again.
+  expect(await source!.client.must("INFO", "commandstats")).not.toContain("cmdstat_dump");
   expect([await produce(target!.client, "copied"), await produce(target!.client, "followed")]).toEqual([
     copied,
     followed,

@@ -26,6 +26,8 @@ export interface Features {
   readonly hasFieldExpiries: boolean;
   /** MSETEX, which Redis 7.0 lacks. */
   readonly hasMsetex: boolean;
+  /** XADD … IDMP and LMOVEM. No peer has both. */
+  readonly isSlotmesh: boolean;
   /** MOVE and COPY choose among these databases. */
   readonly databases: readonly number[];
 }
@@ -105,6 +107,11 @@ export function randomCommand(random: Random, features: Features, tag: () => str
     () => ["COPY", key(kind), key(kind), "REPLACE"],
   ];
   if (features.hasMsetex) commands.push(() => ["MSETEX", 2, ...pairs(), "PX", ttl()]);
+  if (features.isSlotmesh)
+    commands.push(
+      () => ["XADD", key("stream"), "IDMP", "producer", random.below(2), "*", "f", value()],
+      () => ["LMOVEM", key("list"), key("list"), side(), side(), "COUNT", 3, random.pick(["OBO", "BULK"])],
+    );
   if (features.hasFieldExpiries)
     commands.push(
       () => ["HPEXPIRE", key("hash"), ttl(), "FIELDS", 2, member(), member()],

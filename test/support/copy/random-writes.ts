@@ -38,7 +38,13 @@ export class RandomWrites {
   ) {
     const isRecent = deployment.product !== "redis-7.0";
     this.#random = new Random(seed);
-    this.#features = { databases, hasShortExpiries, hasFieldExpiries: isRecent, hasMsetex: isRecent };
+    this.#features = {
+      databases,
+      hasShortExpiries,
+      hasFieldExpiries: isRecent,
+      hasMsetex: isRecent,
+      isSlotmesh: deployment.product === "slotmesh",
+    };
     this.#clients = databases.map((database) => deployment.clientOf(database));
   }
 

@@ -175,6 +175,7 @@ const USES: Readonly<Record<string, readonly Use[]>> = {
     (r) => ["LTRIM", "k", r.below(4), some(r)],
     (r, known) => ["LPOS", "k", known, "RANK", r.pick([1, -1, 2]), "COUNT", 0],
     (r) => ["LMOVE", "k", r.pick(["k", "k2"]), r.pick(["LEFT", "RIGHT"]), r.pick(["LEFT", "RIGHT"])],
+    (r) => ["LMOVEM", "k", r.pick(["k", "k2"]), r.pick(["LEFT", "RIGHT"]), "LEFT", "COUNT", many(r), "OBO"],
     () => ["SORT", "k", "ALPHA"],
   ],
   hash: [
@@ -201,6 +202,7 @@ const USES: Readonly<Record<string, readonly Use[]>> = {
     (_r, known) => ["SMOVE", "k", "k2", known],
     () => ["SUNIONSTORE", "k2", "k", "k2"],
     () => ["SINTER", "k", "k2"],
+    (r) => [r.pick(["SUNIONCARD", "SDIFFCARD"]), 2, "k", "k2"],
     () => ["SORT", "k", "ALPHA", "DESC"],
   ],
   zset: [
@@ -243,6 +245,7 @@ const USES: Readonly<Record<string, readonly Use[]>> = {
     (r) => ["XCLAIM", "k", r.pick(["g", "a"]), "bob", 0, r.below(40), `${r.below(40)}-1`, "FORCE"],
     (r) => ["XAUTOCLAIM", "k", r.pick(["g", "a"]), "eve", 0, r.below(40), "COUNT", many(r)],
     (r) => ["XNACK", "k", r.pick(["g", "a"]), "FAIL", "IDS", 2, r.below(40), `${r.below(40)}-1`],
+    (r) => ["XADD", "k", "IDMP", r.pick(["p", "q"]), r.below(4), "*", "f", "v"],
     (r) => ["XPENDING", "k", r.pick(["g", "a"]), "-", "+", 10],
     (r) => ["XGROUP", "DELCONSUMER", "k", r.pick(["g", "a"]), r.pick(["ann", "bob"])],
     (r) => ["XGROUP", "DESTROY", "k", r.pick(["g", "b"])],

@@ -203,6 +203,9 @@ function makeStream(random: Random, executor: InProcess, elements: readonly stri
       );
   }
   if (random.chance(0.3)) void executor.run("XNACK", "seed", "g", "FAIL", "IDS", 2, "3-0", "1-0"); // the group may not exist
+  if (random.chance(0.3))
+    for (const [iid, pid] of ["p", "p", "q"].entries())
+      executor.must("XADD", "seed", "IDMP", pid, iid, "*", "f", "v");
   if (random.chance(0.5)) executor.must("XDEL", "seed", `${random.between(1, elements.length)}`, "2-1");
   if (random.chance(0.2)) executor.must("XTRIM", "seed", "MAXLEN", random.below(5));
 }

@@ -2,7 +2,15 @@
 import { expect } from "bun:test";
 import type { Plain } from "../../../support/resp.ts";
 import type { Server } from "../server.ts";
-import { connect, scenario, startStandalone, untilInfo } from "../steps.ts";
+import {
+  attachReplica,
+  connect,
+  killAndRestart,
+  scenario,
+  startStandalone,
+  untilCaughtUp,
+  untilInfo,
+} from "../steps.ts";
 
 const run = (server: Server, line: string): Promise<Plain> => server.must(...line.split(" "));
 const send = async (server: Server, line: string): Promise<Plain> =>
@@ -11,6 +19,7 @@ const send = async (server: Server, line: string): Promise<Plain> =>
 /** Each of these commands makes the list `a` longer than one element. */
 const GROWTHS = [
   "RPUSH a 2",
+  "RPUSHX a 2",
   "LINSERT a AFTER 1 2",
   "LMOVE spare a RIGHT RIGHT",
   "LMOVEM spare a RIGHT RIGHT",
@@ -26,7 +35,7 @@ scenario("LMOVEM notifies of one push and one pop", async (sim) => {
   const client = await connect(server);
   await client.must("PSUBSCRIBE", "*");
   await run(server, "LMOVEM a b LEFT RIGHT COUNT 5 BULK");
-  await client.must("PING");
+  await sim.until("three events", () => client.pushes.length >= 3, 1000);
   const events = [
     ["rpush", "b"],
     ["lpop", "a"],
@@ -64,6 +73,35 @@ for (const version of ["7.0", "8"]) {
     const script = "return redis.call('BLMOVEM', 'b', 'c', 'LEFT', 'LEFT', 0, 'EXACTLY', 2, 'OBO')";
     expect(await server.must("EVAL", script, 0)).toBeNull();
   });
+
+  scenario(`BLMOVEM moves nothing to a key of another type, compat-version ${version}`, async (sim) => {
+    const server = await startStandalone(sim, 1, { "compat-version": version });
+    const blocked = send(server, "BLMOVEM a b LEFT LEFT 0 EXACTLY 2 BULK");
+    await untilInfo(sim, server, "clients", "blocked_clients", "1");
+    for (const line of ["SET b text", "RPUSH a 1", "RPUSH a 2"]) await run(server, line);
+    expect(await blocked).toStartWith("-WRONGTYPE");
+    expect(await run(server, "LRANGE a 0 -1")).toEqual(["1", "2"]);
+  });
+
+  scenario(
+    `a replica and the AOF repeat a BLMOVEM that had to block, compat-version ${version}`,
+    async (sim) => {
+      const directives = { "compat-version": version, appendonly: "yes", appendfsync: "always" };
+      const server = await startStandalone(sim, 1, directives);
+      const replica = await attachReplica(sim, await startStandalone(sim, 2), server);
+      const blocked = send(server, "BLMOVEM a b RIGHT RIGHT 0 EXACTLY 2 OBO");
+      await untilInfo(sim, server, "clients", "blocked_clients", "1");
+      for (const line of ["RPUSH a 1", "RPUSH a 2 3"]) await run(server, line);
+      expect(await blocked).toEqual(["3", "2"]);
+      await untilCaughtUp(sim, replica, server);
+      await killAndRestart(sim, server);
+      for (const each of [replica, server])
+        expect([await run(each, "LRANGE a 0 -1"), await run(each, "LRANGE b 0 -1")]).toEqual([
+          ["1"],
+          ["3", "2"],
+        ]);
+    },
+  );
 
   scenario(`MAXCOUNT limits the reply of a blocked reader, compat-version ${version}`, async (sim) => {
     const server = await startStandalone(sim, 1, { "compat-version": version });

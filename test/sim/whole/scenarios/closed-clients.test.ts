@@ -33,6 +33,7 @@ scenario("a blocked client that has closed takes no element", async (sim) => {
       "BRPOP list 0",
       "BLMPOP 0 1 list LEFT",
       "BLMOVE list {list}2 LEFT LEFT 0",
+      "BLMOVEM list {list}2 LEFT LEFT 0 COUNT 2 BULK",
       "BRPOPLPUSH list {list}2 0",
       "BZPOPMIN zset 0",
       "BZPOPMAX zset 0",

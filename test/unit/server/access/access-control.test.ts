@@ -23,6 +23,7 @@ function withUser(rules: string, directives = {}) {
 test.each([
   ["BLPOP k 0", "RPUSH k v", "resetkeys %R~k"],
   ["BLMOVE k target LEFT LEFT 0", "RPUSH k v", "resetkeys ~k"],
+  ["BLMOVEM k target LEFT LEFT 0 EXACTLY 2 BULK", "RPUSH k v w", "resetkeys ~k"],
   ["BZMPOP 0 1 k MIN", "ZADD k 1 v", "resetkeys"],
   ["XREAD BLOCK 0 STREAMS k $", "XADD k * f v", "resetkeys %W~k"],
 ])("%s is checked again when its key is ready", (request, write, change) => {
@@ -32,6 +33,18 @@ test.each([
   must(admin, write);
   expect(user.takeOutput()).toBe(NO_KEY);
   expect(run(admin, "EXISTS k")).toBe(":1\r\n");
+});
+
+test.each([
+  ["lmovem", "write list slow"],
+  ["blmovem", "write list slow blocking"],
+  ["sunioncard", "read set slow"],
+  ["sdiffcard", "read set slow"],
+])("%s has the categories %s", (name, expected) => {
+  const { admin } = withUser("+@all");
+  const categories = ["read", "write", "set", "list", "fast", "slow", "blocking"];
+  const hasCommand = (category: string): boolean => run(admin, `ACL CAT ${category}`).includes(`\n${name}\r`);
+  expect(categories.filter(hasCommand).join(" ")).toBe(expected);
 });
 
 test("a blocked client that keeps its permission is served", () => {
@@ -46,6 +59,10 @@ test.each([
   "GEORADIUSBYMEMBER app m 1 m STOREDIST app STOREDIST secret",
   "SORT app STORE get STORE secret",
   "XREADGROUP COUNT 1 GROUP g streams STREAMS secret >",
+  "XREADGROUP MAXCOUNT 1 MAXSIZE 1 GROUP g streams STREAMS secret >",
+  "LMOVEM app secret LEFT LEFT",
+  "SUNIONCARD 2 app secret",
+  "SDIFFCARD 2 app secret",
   "MIGRATE 127.0.0.1 1 secret 0 1",
   "MIGRATE 127.0.0.1 1  0 1 AUTH keys KEYS app secret",
   "CLUSTER FLUSHSLOT 0",

@@ -130,3 +130,13 @@ test("version 14 goes only to replicas that may read it, and only once to one th
   replica.close();
   expect(await headersFor(node, REDIS_8)).toEqual(["REDIS0010"]);
 });
+
+test("version 13 goes only to replicas that may read idempotent producers", async () => {
+  const node = masterAfter("XADD s IDMP p i * f v");
+  expect(await headersFor(node, SLOTMESH, REDIS_8, VALKEY_8, UNIDENTIFIED)).toEqual([
+    "REDIS0013",
+    "REDIS0013",
+    "REDIS0011",
+    "REDIS0010",
+  ]);
+});
