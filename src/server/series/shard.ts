@@ -2,6 +2,7 @@
 import type { Users } from "../../acl/users.ts";
 import { unavailable } from "../../catalog/messages.ts";
 import { emptyBitmap, isEmptyBitmap } from "../../cluster/bus/slot-bitmap.ts";
+import { allowsRow } from "../../commands/permissions.ts";
 import { findMatches } from "../../commands/series/matches.ts";
 import { parseSelection } from "../../commands/series/selection.ts";
 import type { CommandTable } from "../../commands/table.ts";
@@ -71,8 +72,12 @@ export class SeriesShard {
       memory.database = 0;
       return jobs.start(
         (reading) => {
-          const scope = { user: userOf(users, request.user, cluster.id), database: 0, slots: covered.slots };
-          return findMatches(reading, commands.named(command)!, parseSelection(command, words), scope);
+          const [user, row] = [userOf(users, request.user, cluster.id), commands.named(command)!];
+          // The coordinator has checked only its own rules for the user.
+          if (!user.rules.selectors.some((each) => each.allowsDatabase(0) && allowsRow(each, row)))
+            throw new ReplyError(`NOPERM the user may not run '${command}' on node ${cluster.id}`);
+          const scope = { user, database: 0, slots: covered.slots };
+          return findMatches(reading, row, parseSelection(command, words), scope);
         },
         (result) =>
           respond(
