@@ -101,10 +101,12 @@ export class Head {
     return Head.create(key, keyLength, this.key().end(), this.labelBytes());
   }
 
-  /** Returns the head's new address. */
+  /** Returns the head's new address. A listed head also relocates the directory, which has no other owner. */
   relocate(): Head {
     const head = changetype<Head>(relocate(changetype<usize>(this)));
-    if (head.place != UNLISTED) store<Head>(placeAt(head.place), head, SIGNATURE_BYTES);
+    if (head.place == UNLISTED) return head;
+    store<Head>(placeAt(head.place), head, SIGNATURE_BYTES);
+    places = relocate(places);
     return head;
   }
 

@@ -26,7 +26,8 @@ import {
 
 const STEP_BYTES = 16_384;
 
-const engine = new InProcess({ limitBytes: 48 * 2 ** 20 });
+// The handler of TS.ADD serves only a missing key, so the shortcuts run first, as on a server.
+const engine = new InProcess({ limitBytes: 48 * 2 ** 20, shortcuts: true });
 const { keys, memory, rdb } = engine;
 const checks = memory.wasm as typeof memory.wasm & Checks;
 watchEngineSettings(new Config(), memory);

@@ -264,6 +264,28 @@ export const SAMPLES: readonly Sample[] = [
     change: ["JSON.ARRAPPEND", "$.long", JSON.stringify(LONG)],
     hasLargeBlock: true,
   },
+  {
+    type: "TSDB-TYPE",
+    encoding: "raw",
+    create: [
+      ["TS.ADD", 1000, 1.5, "LABELS", "room", "hall"],
+      ["TS.ADD", 2000, -2],
+    ],
+    change: ["TS.ADD", 1500, 7, "ON_DUPLICATE", "SUM"],
+  },
+  {
+    type: "TSDB-TYPE",
+    encoding: "raw",
+    variant: "large",
+    create: (key) => [
+      ["TS.CREATE", key, "LABELS", "note", noise(300)],
+      ...times(5, (batch) => [
+        "TS.MADD",
+        ...times(4000, (i) => 4000 * batch + i).flatMap((n) => [key, n * n, Math.sqrt(n + 0.5)]),
+      ]),
+    ],
+    change: ["TS.ADD", 2, 7, "ON_DUPLICATE", "SUM"],
+  },
   // The sample kind has no command that clients can call.
   {
     type: "SampleLog",

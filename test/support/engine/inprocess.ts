@@ -16,9 +16,11 @@ import { Rdb } from "../../../src/engine/rdb.ts";
 import { Memory } from "../../../src/engine/memory.ts";
 import { eachRecord } from "./records.ts";
 import { RequestArena } from "../../../src/engine/request-memory.ts";
+import { SeriesStore } from "../../../src/engine/series/store.ts";
 import { ReplyError } from "../../../src/resp/errors.ts";
 import { Reply } from "../../../src/resp/reply.ts";
 import { type Argument, type Reply as Read, ReplyReader } from "../resp.ts";
+import { SERIES_DEFAULTS } from "../series/defaults.ts";
 import { isFieldExpiry } from "../../../src/engine/events.ts";
 import { checkReply } from "../unexpected.ts";
 
@@ -68,6 +70,8 @@ export class InProcess {
   readonly #requests: RequestArena;
   readonly #inner: InnerRequests;
   readonly #reply: Reply;
+  /** Created on first use, because a store allocates engine memory. */
+  #seriesStore: SeriesStore | undefined;
   #records: Record[] = [];
   #changes = 0;
   #isRewritten = false;
@@ -176,6 +180,7 @@ export class InProcess {
 
   #context(): Context {
     const { options } = this;
+    const seriesStore = (): SeriesStore => (this.#seriesStore ??= new SeriesStore(this.memory));
     return {
       steadyMs: 0,
       nowMs: this.memory.nowMs,
@@ -204,6 +209,13 @@ export class InProcess {
         replication: {
           master: { hasForeignReplica: false, streamRdbVersion: RDB_VERSION_NEWEST },
         } as Server["replication"],
+        series: {
+          defaultRules: [],
+          defaults: SERIES_DEFAULTS,
+          get store() {
+            return seriesStore();
+          },
+        } as Partial<Server["series"]> as Server["series"],
         restores: { take: () => undefined },
         admin: { config: { text: () => "0" } } as unknown as Server["admin"],
       } as Partial<Server> as Server,

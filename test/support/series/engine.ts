@@ -4,20 +4,11 @@ import { finish } from "../../../src/commands/series/output.ts";
 import { parseRange } from "../../../src/commands/series/range.ts";
 import { parseSelection } from "../../../src/commands/series/selection.ts";
 import { Words } from "../../../src/commands/series/words.ts";
-import type { Aggregator, Rows, SeriesSettings } from "../../../src/engine/series/model.ts";
+import type { Aggregator, Rows } from "../../../src/engine/series/model.ts";
 import { Reading } from "../../../src/engine/series/reading.ts";
 import { type SeriesEntry, SeriesStore } from "../../../src/engine/series/store.ts";
 import { BloomEngine } from "../bloom/engine.ts";
-
-const DEFAULTS: SeriesSettings = {
-  retentionMs: 0n,
-  isCompressed: true,
-  chunkBytes: 4096,
-  policy: "last",
-  ignoredTimeMs: 0n,
-  ignoredValue: 0,
-  labels: [],
-};
+import { SERIES_DEFAULTS } from "./defaults.ts";
 
 /** Each row is a time and its values. */
 export function listOf({ width, bytes }: Rows): number[][] {
@@ -37,7 +28,10 @@ export class SeriesEngine extends BloomEngine {
   }
 
   create(key: string, options = ""): void {
-    this.store.create(key, { ...DEFAULTS, ...parseSettings(new Words("ts.create", options.split(" ")), 0) });
+    this.store.create(key, {
+      ...SERIES_DEFAULTS,
+      ...parseSettings(new Words("ts.create", options.split(" ")), 0),
+    });
   }
 
   link(source: string, destination: string, aggregator: Aggregator, bucketMs: number, alignmentMs = 0): void {
