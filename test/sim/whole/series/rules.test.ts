@@ -116,11 +116,13 @@ const PAIRS = oneTo(20).map((n) => [`raw:${n}`, `sums:${n}`] as const);
 
 /** Starts a server whose snapshots are slow. Each source has two samples. */
 async function startWithRules(sim: Simulation): Promise<Server> {
-  const server = await startStandalone(sim, 1, { "rdb-key-save-delay": KEY_DELAY_US });
+  const server = await startStandalone(sim, 1);
   for (const [source, destination] of PAIRS) {
     await createRule(server, source, destination);
     for (const n of [1, 2]) await server.must(...additionOf(source, n));
   }
+  await server.must("MSET", ...oneTo(2000).flatMap((n) => [`filler:${n}`, n]));
+  server.process!.readingMs = 0.1; // a snapshot reads the clock after each slot
   return server;
 }
 
@@ -150,8 +152,6 @@ scenario("a snapshot has both series of a rule from before a concurrent write", 
 
 scenario("writes to sources during a full sync leave master and replica equal", async (sim) => {
   const master = await startWithRules(sim);
-  await master.must("MSET", ...oneTo(2000).flatMap((n) => [`filler:${n}`, n]));
-  master.process!.readingMs = 0.1; // a full sync ignores the delay per key, but reads the clock after each slot
   const replica = await startStandalone(sim, 2);
   await replica.must("REPLICAOF", master.host, PORT);
   const isSyncing = async (): Promise<boolean> =>
