@@ -353,6 +353,25 @@ test("a blocked XREAD gets an entry that reaches the next server first", async (
   await frozen.finish();
 });
 
+test("a blocked TS.READ gets a sample that reaches the next server first", async () => {
+  const options = await newOptions();
+  const owner = new Opener(scope, options);
+  await owner.command("TS.ADD", "old", 10, 1);
+  const frozen = new Opener(scope, options);
+  await frozen.evaluate(
+    'void (globalThis.reads = ["old", "new"].map((key) => server.command("TS.READ", key, "$", "BLOCK", 0, 1)))',
+  );
+  await eventually(async () => String(await owner.command("INFO")).includes("blocked_clients:2"));
+  frozen.child.kill("SIGSTOP");
+  await owner.finish();
+  await using next = await openServer(options);
+  await next.command("TS.ADD", "old", 11, 2);
+  await next.command("TS.ADD", "new", 0, 3);
+  frozen.child.kill("SIGCONT");
+  expect(await frozen.evaluate("Promise.all(reads)")).toEqual([[[11, "2"]], [[0, "3"]]]);
+  await frozen.finish();
+});
+
 test("a port that is now in use, or a script beyond a lowered limit, does not prevent the takeover", async () => {
   const [options, port] = [await newOptions(), await freePort()];
   const owner = new Opener(scope, options);
