@@ -101,7 +101,8 @@ test("mutated payloads neither trap nor leak", () =>
           continue;
         loaded++;
         engine.must("RESTORE", "twa", 0, destination, "REPLACE");
-        engine.must("TS.MADD", "k", 45, 1, "k", 290, 2, "k", 400, 3);
+        // A mutation can change the retention or the duplicate policy, so the series may refuse a sample.
+        engine.reply("TS.MADD", "k", 45, 1, "k", 290, 2, "k", 400, 3);
         engine.reply("TS.DEL", "k", 100, 150);
         const times = engine.range("k").map(([time]) => time!);
         expect(times).toEqual(times.toSorted((a, b) => a - b));
