@@ -45,7 +45,7 @@ function requestOf({ command }: Load): string {
     "Content-Type: application/json",
     `authorization: Bearer ${TOKEN}`,
     "Upstash-Encoding: base64",
-    "Upstash-Telemetry-Runtime: node@v20.0.0",
+    "Upstash-Telemetry-Runtime: node@v26.0.0",
     "Upstash-Telemetry-Platform: unknown",
     "Upstash-Telemetry-Sdk: @upstash/redis@v1.0.0",
     "upstash-sync-token: 1",

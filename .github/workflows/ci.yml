@@ -22,7 +22,7 @@ jobs:
     runs-on: ubuntu-24.04
     # Debian 12 has the reference server, Redis 7.0. Some tests mount small disks and filter packets.
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       options: --init --privileged
     timeout-minutes: 45
     strategy:
@@ -55,7 +55,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v6
         with:
-          node-version: 20
+          node-version: 26
       - run: npx -y bun@1.4.5 run audit
 
   pack:
@@ -67,7 +67,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v6
         with:
-          node-version: 20
+          node-version: 26
       - run: npm pack
       - uses: actions/upload-artifact@v6
         with:
@@ -90,7 +90,7 @@ jobs:
           sparse-checkout: .ci
       - uses: actions/setup-node@v6
         with:
-          node-version: 20
+          node-version: 26
       - uses: actions/download-artifact@v7
         with:
           name: package

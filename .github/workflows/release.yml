@@ -22,7 +22,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v6
         with:
-          node-version: 20
+          node-version: 26
       - name: Check that the tag is the package's version
         run: test "$GITHUB_REF_NAME" = "v$(node -p 'require("./package.json").version')"
       # npm would refuse to publish an older version as `latest`.
@@ -62,7 +62,7 @@ jobs:
           sparse-checkout: .ci
       - uses: actions/setup-node@v6
         with:
-          node-version: 20
+          node-version: 26
       - uses: actions/download-artifact@v7
         with:
           name: release
@@ -106,7 +106,7 @@ jobs:
     steps:
       - uses: actions/setup-node@v6
         with:
-          node-version: 24 # its npm supports trusted publishing
+          node-version: 26
       - uses: actions/download-artifact@v7
         with:
           name: release

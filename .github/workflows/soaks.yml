@@ -18,7 +18,7 @@ jobs:
     runs-on: ubuntu-24.04
     # Debian 12 has the reference server, Redis 7.0. The soaks mount disks, filter packets and create namespaces.
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       options: --init --privileged
     timeout-minutes: 360
     strategy:

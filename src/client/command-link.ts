@@ -42,7 +42,7 @@ export class CommandLink {
   /** Receives the push messages of RESP3. Only `pipeline` and `askRaw` can read replies between them. */
   onPush: (message: RawReply) => void = () => {};
   protected client: RespClient<RawReply>;
-  #rejectOpened!: (error: unknown) => void;
+  readonly #rejectOpened: (error: unknown) => void;
   #failure: Failure | undefined;
 
   /**
@@ -57,8 +57,9 @@ export class CommandLink {
     authTimeoutMs = timeoutMs,
   ) {
     this.address = `${target.host}:${target.port}`;
-    let connected!: () => void;
-    this.opened = new Promise((resolve, reject) => ([connected, this.#rejectOpened] = [resolve, reject]));
+    const { promise, resolve: connected, reject } = Promise.withResolvers<void>();
+    this.opened = promise;
+    this.#rejectOpened = reject;
     this.opened.catch(() => {}); // each request reports the failure too
     this.client = new RespClient(target, {
       read: (reader) => reader.nextRaw(this.onPush),

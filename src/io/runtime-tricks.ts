@@ -6,7 +6,7 @@ import { isPermitted, runtime, runtimeName, type RuntimeName } from "./runtime.t
 import { StartError } from "./serving/start-error.ts";
 
 /** Before you add a version, run the tests of sockets, garbage and append files with it. */
-const KNOWN_VERSIONS = /^(Bun 1\.(4\.5|5\.0)$|Deno 2\.\d\.|Node 2[0-6]\.)/;
+const KNOWN_VERSIONS = /^(Bun 1\.(4\.5|5\.0)$|Deno 2\.\d\.|Node 26\.)/;
 
 /** The tricks that rely on internals, with their runtimes, modules and fallbacks. They run only on a known version. */
 const RUNTIMES_OF = {

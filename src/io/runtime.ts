@@ -13,7 +13,7 @@ function nameOf(): RuntimeName {
 
 export const runtimeName = nameOf();
 
-/** Runtime name and version, for example `Bun 1.4.5`, `Deno 2.9.6` or `Node 20.20.2`. */
+/** Runtime name and version, for example `Bun 1.4.5`, `Deno 2.9.10` or `Node 26.1.0`. */
 export const runtime = `${runtimeName} ${versions[runtimeName.toLowerCase()]}`;
 
 /** @param version major and minor, such as `2.9` */

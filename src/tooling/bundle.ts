@@ -92,7 +92,7 @@ const PACKAGE_OPTIONS = { target: "node", format: "esm", metafile: true } as con
 
 /**
  * A bundler plugin for CommonJS output, which imitates a namespace with an enumerable getter for every property of the
- * module. Copying that object would read deprecated properties, for which Node 24 prints a warning.
+ * module. Copying that object would read deprecated properties, for which Node prints a warning.
  */
 const withWholeFsModule: Bun.BunPlugin = {
   name: "whole-fs-module",

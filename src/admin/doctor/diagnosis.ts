@@ -2,7 +2,6 @@
 import { printableLine } from "../../resp/printable.ts";
 import { guaranteeLines } from "../text/guarantees.ts";
 import { byNumber } from "../text/numbers.ts";
-import { groupBy } from "../placement/model.ts";
 import { checkCapacity } from "./checks/capacity.ts";
 import { checkCoverage } from "./checks/coverage.ts";
 import { checkDrift } from "./checks/drift.ts";
@@ -71,7 +70,7 @@ function guaranteesOf({ nodes, isCluster }: DoctorSurvey): string[] {
 }
 
 function domainsOf({ nodes }: DoctorSurvey): Domain[] {
-  return Array.from(groupBy(nodes, ({ domain }) => domain).values(), (members): Domain => ({
+  return Array.from(Map.groupBy(nodes, ({ domain }) => domain).values(), (members): Domain => ({
     name: printableLine(members[0]!.domainName),
     nodes: members.map(({ id, address, masterId }) => ({
       id: printableLine(id),

@@ -1,5 +1,5 @@
 // Divides empty nodes into the shards of a new cluster.
-import { firstBy, groupBy, type Location, type PlacedNode, sortedById, Tally } from "./model.ts";
+import { firstBy, type Location, type PlacedNode, sortedById, Tally } from "./model.ts";
 import { assignReplicas } from "./replicas.ts";
 import { countShards } from "./shard-count.ts";
 
@@ -42,7 +42,7 @@ export function layoutCluster(nodes: readonly Location[], replicas: number): Sha
     wantedCopies: 1 + replicas,
     wantedDomains: replicas === 0 ? 1 : all.domainCounts.length,
   });
-  const byMaster = groupBy(moves, ({ masterId }) => masterId);
+  const byMaster = Map.groupBy(moves, ({ masterId }) => masterId);
   return masters.map(({ id }) => ({
     master: id,
     replicas: (byMaster.get(id) ?? []).map(({ node }) => node.id),

@@ -1,6 +1,6 @@
 // Chooses the host of each shard's master, as a minimum-cost flow: shard -> host -> domain.
 import { FlowNetwork } from "./flow.ts";
-import { groupBy, hostKeyOf, maxMastersPerDomain, type PlacedNode, type Shard, Tally } from "./model.ts";
+import { hostKeyOf, maxMastersPerDomain, type PlacedNode, type Shard, Tally } from "./model.ts";
 import type { Inventory } from "./inventory.ts";
 
 /** Each cost outweighs those below it. A full sync is therefore spent on safety, but never on evenness. */
@@ -47,7 +47,7 @@ function solve(inventory: Inventory, maySync: boolean): MasterChoice {
   const supplies: { readonly hostKey: string; readonly arc: number }[] = [];
   const domainArcs: { readonly arc: number; readonly room: number }[] = [];
 
-  for (const inDomain of groupBy(
+  for (const inDomain of Map.groupBy(
     [...shards.flatMap(copiesOf), ...unassigned],
     ({ domain }) => domain,
   ).values()) {
@@ -60,7 +60,7 @@ function solve(inventory: Inventory, maySync: boolean): MasterChoice {
       (units) => (before + units) * COST.unevenDomains + (before + units < limit ? 0 : COST.halfOfMasters),
     );
     domainArcs.push({ arc, room: Math.max(0, limit - before) });
-    for (const [hostKey, onHost] of groupBy(inDomain, hostKeyOf)) {
+    for (const [hostKey, onHost] of Map.groupBy(inDomain, hostKeyOf)) {
       const host = network.addVertex();
       const [fixedHere, freeHere] = [fixed.onHostOf(onHost[0]!), free.onHostOf(onHost[0]!)];
       hostVertices.set(hostKey, host);

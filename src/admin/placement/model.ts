@@ -37,7 +37,7 @@ export const sortedById = <T extends Location>(nodes: readonly T[]): T[] =>
 /** Returns a shard for every master, including dead and empty ones, in the order of the IDs. */
 export function shardsOf(nodes: readonly PlacedNode[]): Shard[] {
   const sorted = sortedById(nodes);
-  const replicas = groupBy(sorted, ({ masterId, isAlive }) => (isAlive ? masterId : undefined));
+  const replicas = Map.groupBy(sorted, ({ masterId, isAlive }) => (isAlive ? masterId : undefined));
   return sorted
     .filter(({ masterId }) => masterId === undefined)
     .map((master) => ({ master, replicas: replicas.get(master.id) ?? [] }));
@@ -67,18 +67,6 @@ export function applySteps(nodes: readonly PlacedNode[], steps: readonly Step[])
     byId.set(node, { ...byId.get(node)!, masterId: undefined, hasSlots: true });
   }
   return [...byId.values()];
-}
-
-/** Node 20 lacks the built-in function. */
-export function groupBy<T, Key>(items: Iterable<T>, keyOf: (item: T) => Key): Map<Key, T[]> {
-  const groups = new Map<Key, T[]>();
-  for (const item of items) {
-    const key = keyOf(item);
-    const group = groups.get(key);
-    if (group === undefined) groups.set(key, [item]);
-    else group.push(item);
-  }
-  return groups;
 }
 
 /** Returns the first item with the lowest rank. Ranks are compared element by element. */

@@ -1,7 +1,7 @@
 // Assigns replicas and spares to shards whose masters stay in place, as a minimum-cost flow:
 // host -> the shard's part of a domain -> shard.
 import { FlowNetwork, type UnitCost } from "./flow.ts";
-import { groupBy, hostKeyOf, type PlacedNode, type Shard } from "./model.ts";
+import { hostKeyOf, type PlacedNode, type Shard } from "./model.ts";
 import type { Inventory } from "./inventory.ts";
 
 /** Each cost outweighs those below it. */
@@ -40,14 +40,14 @@ export function assignReplicas(inventory: Inventory): Move[] {
   if (shards.length === 0) return [];
   const network = new FlowNetwork();
   const movable = [...displaced, ...spares, ...shards.flatMap(({ replicas }) => replicas)];
-  const hosts = Array.from(groupBy(movable, hostKeyOf), ([key, nodes]): Host => {
+  const hosts = Array.from(Map.groupBy(movable, hostKeyOf), ([key, nodes]): Host => {
     const vertex = network.addVertex();
     network.addArc(network.source, vertex, nodes.length);
     // A spare may stay unused. A replica cannot become a spare.
     network.addArc(vertex, network.sink, nodes.filter(({ masterId }) => masterId === undefined).length);
     return { vertex, key, nodes, assignments: [] };
   });
-  const domains = groupBy(hosts, ({ nodes }) => nodes[0]!.domain);
+  const domains = Map.groupBy(hosts, ({ nodes }) => nodes[0]!.domain);
   for (const shard of shards) addShard(network, shard, domains, inventory);
   network.solve();
   return hosts.flatMap((host) => movesFrom(host, network));
@@ -76,7 +76,7 @@ function addShard(
   const discount = master.hasSlots ? 0 : COST.missingCopy / 2; // in a shortage, shards with data come first
   network.addArc(shard, network.sink, Infinity, rewardUpTo(wantedCopies - 1, COST.missingCopy, discount));
   network.addArc(newDomains, shard, Infinity, rewardUpTo(wantedDomains - 1, COST.missingDomain));
-  const byHost = groupBy(replicas, hostKeyOf);
+  const byHost = Map.groupBy(replicas, hostKeyOf);
   const masterHost = hostKeyOf(master);
   for (const [domain, hosts] of domains) {
     const part = network.addVertex();

@@ -1,5 +1,5 @@
 // Finds the places where the loss of one failure domain would hurt a cluster.
-import { groupBy, maxMastersPerDomain, type PlacedNode, shardsOf } from "./model.ts";
+import { maxMastersPerDomain, type PlacedNode, shardsOf } from "./model.ts";
 
 export type Violation =
   /** `one-domain`: the domain has all live copies of a shard. `shared-domain`: it has several, but not all. */
@@ -27,14 +27,14 @@ export function findViolations(nodes: readonly PlacedNode[]): Violation[] {
   const liveDomains = new Set(nodes.filter(({ isAlive }) => isAlive).map(({ domain }) => domain));
   const violations: Violation[] = [];
   for (const { master, replicas } of shards) {
-    const domains = groupBy(master.isAlive ? [master, ...replicas] : replicas, ({ domain }) => domain);
+    const domains = Map.groupBy(master.isAlive ? [master, ...replicas] : replicas, ({ domain }) => domain);
     if (domains.size >= Math.max(AMPLE_DOMAINS, liveDomains.size)) continue;
     const kind = domains.size === 1 ? "one-domain" : "shared-domain";
     for (const [domain, copies] of domains)
       if (copies.length > 1)
         violations.push({ kind, domain, master: master.id, nodes: copies.map(({ id }) => id) });
   }
-  for (const [domain, inDomain] of groupBy(shards, ({ master }) => master.domain)) {
+  for (const [domain, inDomain] of Map.groupBy(shards, ({ master }) => master.domain)) {
     if (inDomain.length <= maxMastersPerDomain(shards.length)) continue;
     const masters = inDomain.map(({ master }) => master.id);
     violations.push({ kind: "majority", domain, masters, totalMasters: shards.length });

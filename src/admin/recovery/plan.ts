@@ -5,7 +5,7 @@ import { slotsIn } from "../../cluster/bus/slot-bitmap.ts";
 import { MAX_RECOVERY_EPOCH } from "../../cluster/packet-validation.ts";
 import { namesOf } from "../live-cluster.ts";
 import { hasNoRole, isUnreachable, type NodeLine, unfilledSlotsOf } from "../node-view.ts";
-import { firstBy, groupBy } from "../placement/model.ts";
+import { firstBy } from "../placement/model.ts";
 import { sum } from "../text/numbers.ts";
 import type { RecoverySurvey, Survivor } from "./survey.ts";
 
@@ -161,7 +161,7 @@ function assignOrphans(
     if (importer !== undefined) add(importer).unfilled.push(slot);
     return importer === undefined;
   });
-  for (const slots of groupBy(empty, (slot) => formerOwners.get(slot)).values()) {
+  for (const slots of Map.groupBy(empty, (slot) => formerOwners.get(slot)).values()) {
     const free = spares.filter((spare) => !masters.some(({ node }) => node === spare));
     const spare = firstBy(free, ({ myself }) => [
       masters.filter(({ node }) => node.myself.ip === myself.ip).length,

@@ -60,8 +60,7 @@ async function askAll(targets: readonly Target[]): Promise<Outcome[]> {
     return link;
   };
   const outcomes = new Map<Target, Outcome>();
-  let onWorking: () => void;
-  const working = new Promise<void>((resolve) => (onWorking = resolve));
+  const { promise: working, resolve: onWorking } = Promise.withResolvers<void>();
   const all = Promise.all(
     targets.map(async (target) => {
       const outcome = await outcomeOf(target, open);

@@ -28,7 +28,7 @@ export class LibraryVersions {
       if (a === undefined) return [{ name, kind: "missing in A" }];
       if (b === undefined) return [{ name, kind: "missing in B" }];
       if (uneven.B.includes(name) && !uneven.A.includes(name)) return [{ name, kind: "uneven in B" }];
-      const isEqual = a.size === b.size && [...a].every((version) => b.has(version));
+      const isEqual = a.size === b.size && a.isSubsetOf(b);
       return isEqual ? [] : [{ name, kind: "code" }];
     });
   }

@@ -245,8 +245,7 @@ export class Participant {
   }
 
   async #sleep(delayMs: number): Promise<void> {
-    let wake!: () => void;
-    const elapsed = new Promise<void>((resolve) => (wake = resolve));
+    const { promise: elapsed, resolve: wake } = Promise.withResolvers<void>();
     const timeout = startTimeout(wake, delayMs);
     timeout.unref();
     await this.#waitFor(elapsed);

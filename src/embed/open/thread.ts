@@ -36,8 +36,8 @@ export function startThread(
   let cause: string | undefined = "the worker thread has exited";
   let isStopping = false;
   let progressCheck: RealTimeout | undefined;
-  let onExit!: () => void;
-  const exited = new Promise<string | undefined>((resolve) => (onExit = () => resolve(cause)));
+  const { promise: exited, resolve: resolveExited } = Promise.withResolvers<string | undefined>();
+  const onExit = (): void => resolveExited(cause);
   void exited.then(() => progressCheck?.cancel());
 
   // Counts checks and not time, because a pause of the whole process is no stall.

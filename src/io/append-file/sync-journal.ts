@@ -170,7 +170,7 @@ export class SyncJournal {
 
 type Checksum = (bytes: Uint8Array) => number;
 
-/** Returns a CRC-32 function: the native one (Node 20.15 and later) or a fallback. */
+/** Returns a CRC-32 function: the native one, or a fallback because Deno 2.0 has none. */
 function checksumOfRuntime(): Checksum {
   const { crc32 }: { readonly crc32?: Checksum } = builtin("node:zlib");
   return crc32 ?? ((bytes) => crc32a(bytes, 0, bytes.length));

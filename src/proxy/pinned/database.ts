@@ -64,8 +64,8 @@ export class PinnedDatabase implements MasterWatcher {
 
   /** Returns the function to call when the owner has answered a subscription. */
   beginSubscription(): () => void {
-    let onAnswered!: () => void;
-    const answered = waitAtMost(MAX_WAIT_MS, new Promise<void>((resolve) => (onAnswered = resolve)));
+    const { promise, resolve: onAnswered } = Promise.withResolvers<void>();
+    const answered = waitAtMost(MAX_WAIT_MS, promise);
     const all: Promise<unknown> = Promise.all([this.subscribing, answered]).then(() => {
       if (this.subscribing === all) this.subscribing = undefined;
     });

@@ -27,7 +27,7 @@ interface IdentifiedCluster<Node> {
 const idsOf = (ranges: readonly SlotOwners[]): NodeIds =>
   new Set(ranges.flatMap(({ nodes }) => nodes.flatMap(({ id }) => id ?? [])));
 
-const overlaps = (a: NodeIds, b: NodeIds): boolean => [...a].some((id) => b.has(id));
+const overlaps = (a: NodeIds, b: NodeIds): boolean => !a.isDisjointFrom(b);
 
 export class ClusterIdentity<Node extends object> {
   /** Empty until a map has listed several nodes: a single node may be an empty one that has yet to join. */

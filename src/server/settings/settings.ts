@@ -254,5 +254,5 @@ export class NodeSettings {
 function revokesLogin(old: UserRules, next: UserRules): boolean {
   if (!next.isEnabled) return old.isEnabled;
   if (next.isPasswordless) return false;
-  return old.isPasswordless || [...old.passwordHashes].some((hash) => !next.passwordHashes.has(hash));
+  return old.isPasswordless || !old.passwordHashes.isSubsetOf(next.passwordHashes);
 }

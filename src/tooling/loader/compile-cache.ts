@@ -1,5 +1,5 @@
 // Keeps V8's bytecode for one file in node_modules/.cache/slotmesh, with one cache file per major version of Node.
-// Node's own compile cache needs Node 22, and would apply to the whole application.
+// Node's own compile cache would apply to the whole application, and saves less time.
 //
 // A cache file is a key, followed by the bytecode twice. V8 does not verify bytecode, and can crash if it is
 // damaged. Comparing two copies takes less time than loading a built-in module that has a checksum. It also

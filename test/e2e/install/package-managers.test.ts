@@ -16,7 +16,6 @@ import {
 import { writeFiles } from "../../support/install/linked-project.ts";
 import { recipesOf, TESTING_PAGE } from "../../support/install/recipes.ts";
 import { commitAll, copyFromCheckout, MANIFESTS, SOURCES } from "../../support/install/repository.ts";
-import { hasRuntime, provideRuntime } from "../../support/install/runtime-versions.ts";
 import { provideDeno } from "../../support/install/runtimes.ts";
 import { longTest, variants } from "../../support/repetitions.ts";
 import { ROOT } from "../../support/servers.ts";
@@ -46,15 +45,14 @@ interface Manager {
   readonly slotmesh?: string;
 }
 
-const NPM = { row: "npm 10 to 12", add: "npm install", exec: "npx", runtime: "node" };
+const NPM = { row: "npm 11 and 12", add: "npm install", exec: "npx", runtime: "node" };
 const PNPM = { add: "pnpm add", exec: "pnpm exec", runtime: "node" };
 
 const MANAGERS: readonly Manager[] = [
-  { name: "npm 12", tool: "npm@12.2.3", program: ["node", () => provideRuntime("node", "newest")], ...NPM },
+  { name: "npm 12", tool: "npm@12.2.3", ...NPM },
   { name: "pnpm 10", tool: "pnpm@10.34.10", ...PNPM },
   { name: "Yarn 4", tool: "@yarnpkg/cli-dist@4.19.0", add: "yarn add", exec: "yarn", runtime: "yarn node" },
   { name: "Yarn 1", tool: "yarn@1.22.22", add: "yarn add", exec: "yarn --silent", runtime: "node" },
-  { name: "npm 10", tool: "npm@10.9.11", ...NPM },
   { name: "npm 11", tool: "npm@11.21.3", ...NPM },
   { name: "pnpm 12", tool: "pnpm@12.31.0", ...PNPM },
   {
@@ -71,7 +69,7 @@ const MANAGERS: readonly Manager[] = [
 const commandOf = ({ name, row = name }: Manager): string =>
   new RegExp(`^\\| ${row} +\\| \`(.*REPOSITORY.*)\``, "m").exec(PAGE)![1]!;
 
-/** Like those of slotmesh, the development dependencies disagree about a peer, and ask for a newer Node. */
+/** The development dependencies disagree about a peer, and ask for another Node, as those of slotmesh may. */
 function writeMiniature(dir: string): void {
   copyFromCheckout(MANIFESTS, dir);
   writeFiles(dir, {
@@ -145,7 +143,7 @@ test("the README has the documented command of npm", () => {
   expect(readFileSync(`${ROOT}README.md`, "utf8")).toContain(`\n${commandOf(MANAGERS[0]!)}\n`);
 });
 
-test.skipIf(!hasRuntime("node", "newest"))(
+test(
   "the README's command builds slotmesh under npm 12, and the README's examples run",
   async () => {
     const { project, shell } = await install(MANAGERS[0]!, (dir) => copyFromCheckout(SOURCES, dir));
@@ -156,8 +154,8 @@ test.skipIf(!hasRuntime("node", "newest"))(
 );
 
 // npm 12 installs slotmesh itself above, and Bun in from-source.test.ts. The case of Deno uses the installed npm,
-// which is version 10 in CI.
-test.each(variants(MANAGERS.slice(1, -1), 0, 1, 2, 6))(
+// which is version 11 in CI.
+test.each(variants(MANAGERS.slice(1, -1), 0, 1, 2, 5))(
   "$name builds a git dependency that has slotmesh's manifests",
   async (manager) => {
     const { project, shell } = await install(manager, writeMiniature);

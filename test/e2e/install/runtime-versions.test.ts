@@ -1,4 +1,4 @@
-// Runs the README's examples on the oldest and the newest version of each runtime, also under its `--watch`.
+// Runs the README's examples on each pinned version of the runtimes, also under its `--watch`.
 import { afterEach, describe, expect, test } from "bun:test";
 import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import manifest from "../../../package.json" with { type: "json" };
@@ -23,9 +23,9 @@ const EXAMPLES = ["startCluster", "slotmesh/intercept", "openServer"];
 const exampleOf = (name: string): string => recipesOf("README.md", name)[0]!;
 
 const ARGUMENTS = { bun: [], deno: ["run", "-A"], node: [] };
-/** What the watchers themselves write to standard error. */
+/** What Deno's watcher writes to standard error. */
 const WATCHER_LINES =
-  /^(Watcher (Process started|Restarting! File change detected|File change detected).*|\(node:\d+\) ExperimentalWarning: Watch mode .*\n\(Use `node --trace-warnings.*)\n/gm;
+  /^Watcher (Process started|Restarting! File change detected|File change detected).*\n/gm;
 
 function start({ runtime, provide }: PinnedRuntime, program: string, ...flags: string[]) {
   // The example with openServer would otherwise write to the developer's own Redis.
@@ -48,7 +48,7 @@ describe.each(PINNED_RUNTIMES)("under $runtime $version", (pinned) => {
 });
 
 // One version of Bun and of Node, and both of Deno, which release the lock in different ways.
-describe.each(variants(PINNED_RUNTIMES, 0, 2, 3, 6))("under $runtime $version", (pinned) => {
+describe.each(variants(PINNED_RUNTIMES, 0, 2, 3, 4))("under $runtime $version", (pinned) => {
   // Only openServer has a worker thread, and a lock that must not outlive the restart.
   test.skipIf(pinned.isMissing).each(variants(EXAMPLES, 2))(
     "--watch restarts the example with %s",

@@ -6,7 +6,7 @@ import { fileScope } from "../../support/cleanup.ts";
 import { INSTALL_MS, succeeds } from "../../support/install/installs.ts";
 import { copyPackage, VITEST, writeFiles } from "../../support/install/linked-project.ts";
 import { dependenciesOf } from "../../support/install/projects.ts";
-import { hasRuntime, provideRuntime } from "../../support/install/runtime-versions.ts";
+import { hasOldestNode, OLDEST_NODE } from "../../support/install/runtime-versions.ts";
 import { provideDeno } from "../../support/install/runtimes.ts";
 import { startWitness } from "../../support/intercept/witness.ts";
 import { run } from "../../support/process.ts";
@@ -77,11 +77,6 @@ const HTTP_MOCKS = `
   import { Redis } from "ioredis";
   import nock from "nock";
   await import("slotmesh/intercept");
-  Promise.withResolvers ??= () => { // nock needs it, and Node 20 lacks it
-    const result = {};
-    result.promise = new Promise((resolve, reject) => Object.assign(result, { resolve, reject }));
-    return result;
-  };
   async function check(body) {
     for (const redis of [new Redis(), new Redis(process.env.REDIS_URL)])
       assert.equal(await redis.ping(), "PONG");
@@ -237,16 +232,14 @@ const setUpFiles = (flag: string, extension = "mjs") =>
   ["configure", "flush"].map((name) => `${flag}=./${name}.${extension}`);
 
 const INSTALLED = { name: "the installed Node", node: "node" };
-const NEWEST = hasRuntime("node", "newest")
-  ? { name: "the newest Node", node: provideRuntime("node", "newest") }
-  : INSTALLED;
+const OLDEST = hasOldestNode ? { name: "the oldest Node", node: OLDEST_NODE } : INSTALLED;
 
 /** A soak runs each case under both Nodes. Otherwise the set-up line runs under one, and the set-up files under the other. */
-const nodesFor = (preferred: typeof INSTALLED) => repetitions([preferred], [...new Set([INSTALLED, NEWEST])]);
+const nodesFor = (preferred: typeof INSTALLED) => repetitions([preferred], [...new Set([INSTALLED, OLDEST])]);
 
 type RunnerCase = [name: string, args: string[], summary: string];
 
-describe.each(nodesFor(NEWEST))("under $name", ({ node }) => {
+describe.each(nodesFor(INSTALLED))("under $name", ({ node }) => {
   const cases: RunnerCase[] = [
     ["Jest", [...JEST, "/jest-"], "8 passed"],
     ["Jest with --detectOpenHandles", [...JEST, "/handles-", "--detectOpenHandles"], "1 passed"],
@@ -275,7 +268,7 @@ describe.each(nodesFor(NEWEST))("under $name", ({ node }) => {
   );
 });
 
-describe.each(nodesFor(INSTALLED))("under $name", ({ node }) => {
+describe.each(nodesFor(OLDEST))("under $name", ({ node }) => {
   const cases: RunnerCase[] = [
     ["Jest", [...JEST, "/configured-jest", ...setUpFiles("--setupFiles", "cjs")], "4 passed"],
     ["Vitest", [...VITEST_RUN, "configured-vitest", "--config=configured.config.mjs"], "3 passed"],

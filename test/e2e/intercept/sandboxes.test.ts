@@ -3,6 +3,7 @@ import { expect, test } from "bun:test";
 import { readdirSync } from "node:fs";
 import { IMPLICIT_HOST } from "../../../src/embed/validation/redis-url.ts";
 import { fileScope } from "../../support/cleanup.ts";
+import { hasOldestNode, OLDEST_NODE } from "../../support/install/runtime-versions.ts";
 import { commandOf, provideDeno, RUNTIMES } from "../../support/install/runtimes.ts";
 import { run } from "../../support/process.ts";
 import { variants } from "../../support/repetitions.ts";
@@ -38,8 +39,7 @@ test("the AOF and the node ID survive restarts", async () => {
 });
 
 test("the server runs under Node's permission model", async () => {
-  const isStable = (await run(["node", "--permission", "-e", "0"])).code === 0;
-  const flags = [isStable ? "--permission" : "--experimental-permission", `--allow-fs-read=${ROOT}*`];
+  const flags = ["--permission", `--allow-fs-read=${ROOT}*`];
   expect(await outputOf(["node", ...flags, PROGRAM, "unwritable"])).toMatch(warningOf("Access to this API"));
 });
 
@@ -49,13 +49,11 @@ test("the server runs under Deno without write permission", async () => {
   expect(output).toMatch(warningOf("Requires write access"));
 });
 
-// mock-fs 5.5 throws on Node 26.
-const lacksMockFs = Number((await run(["node", "-p", "parseInt(process.versions.node)"])).stdout) >= 26;
-
-test.skipIf(lacksMockFs).each(["import", "require"])(
+// mock-fs 5.5 loads under the oldest Node 26, but throws under Node 26.15.
+test.skipIf(!hasOldestNode).each(["import", "require"])(
   "after %s, the server starts under mock-fs",
   async (form) => {
-    expect(await outputOf(["node", `--${form}`, "slotmesh/intercept", PROGRAM, "mocked", form])).toBe(
+    expect(await outputOf([OLDEST_NODE, `--${form}`, "slotmesh/intercept", PROGRAM, "mocked", form])).toBe(
       "done\n",
     );
   },

@@ -2,7 +2,7 @@
 import { beforeAll, describe, expect, test } from "bun:test";
 import { fileScope } from "../../support/cleanup.ts";
 import { INSTALL_MS } from "../../support/install/installs.ts";
-import { hasRuntime, PINNED_RUNTIMES, provideRuntime } from "../../support/install/runtime-versions.ts";
+import { hasOldestNode, OLDEST_NODE, PINNED_RUNTIMES } from "../../support/install/runtime-versions.ts";
 import { commandOf, RUNTIMES } from "../../support/install/runtimes.ts";
 import { startWitness } from "../../support/intercept/witness.ts";
 import { run } from "../../support/process.ts";
@@ -15,9 +15,9 @@ beforeAll(async () => {
   witness = await startWitness(scope);
 }, INSTALL_MS);
 
-const ALL_RUNTIMES = [...RUNTIMES, ...(hasRuntime("node", "newest") ? ["the newest node" as const] : [])];
+const ALL_RUNTIMES = [...RUNTIMES, ...(hasOldestNode ? ["the oldest node" as const] : [])];
 const launcherOf = (runtime: (typeof ALL_RUNTIMES)[number]) =>
-  runtime === "the newest node" ? [provideRuntime("node", "newest")] : commandOf(runtime, "").slice(0, -1);
+  runtime === "the oldest node" ? [OLDEST_NODE] : commandOf(runtime, "").slice(0, -1);
 
 async function runProgram(command: readonly string[], variables = {}) {
   const env = { REDIS_URL: "", WITNESS_PORT: String(witness.port), NO_COLOR: "1", ...variables };

@@ -57,7 +57,7 @@ describe.skipIf(process.platform !== "linux")("a server", () => {
     ["bun", { ...AUTO, PRETEND_VERSION: "1.4.5" }, [...LIBC, "epoll_wait", "sendmsg", "shrink"]],
     ["bun", UNTESTED, LIBC],
     ["bun", { ...UNTESTED, SLOTMESH_POLLER: "always" }, [...LIBC, "epoll_wait"]],
-    ["node", { ...AUTO, PRETEND_VERSION: "20.20.2" }, ["_handle", "symbols"]],
+    ["node", { ...AUTO, PRETEND_VERSION: "26.1.0" }, ["_handle", "symbols"]],
     ["node", UNTESTED, []],
     ["node", OFF, []],
   ])("under %s with %j uses %j", async (runtime, variables, expected) => {

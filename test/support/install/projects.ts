@@ -34,7 +34,7 @@ const VERSIONS = {
   "vitest@3.2": "3.2.0",
   webpack: "5.114.3",
   "webpack@5.98": "5.98.0",
-  "@types/node": "20.19.25",
+  "@types/node": "26.6.13",
 } as const;
 
 export interface Project {

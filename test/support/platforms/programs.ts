@@ -88,7 +88,7 @@ export async function provideEmulators(): Promise<string> {
   });
 }
 
-/** Returns the folder that contains node.exe and npm.cmd. */
+/** Returns the folder that contains node.exe and npm.cmd. conda-forge has no Node 26 for Windows. */
 export const provideWindowsNode = (): Promise<string> =>
   provideFolder("windows-node-22", async (folder) => {
     const source = ["--platform", "win-64", "--override-channels", "-c", "conda-forge"];

@@ -4,7 +4,7 @@ import { dirname } from "node:path";
 import { hasStore, STORE_PACKAGES, STORES } from "../bucket-stores.ts";
 import { canBreakNetwork } from "../clusters/breakable-network.ts";
 import { hasCommit, UPGRADED_RELEASE } from "../install/earlier-release.ts";
-import { PINNED_RUNTIMES } from "../install/runtime-versions.ts";
+import { hasOldestNode } from "../install/runtime-versions.ts";
 import { JOB_LIBRARIES } from "../job-queues/libraries.ts";
 import { hasRedisPy } from "../libraries/python.ts";
 import { ACTIONLINT, hasPeer, PEER_VERSIONS, PEERS } from "../peers.ts";
@@ -57,11 +57,7 @@ async function otherRequirements(): Promise<Requirement[]> {
       `apt-get install ${missingPackage}`,
     ]),
     ["actionlint", existsSync(ACTIONLINT), "install micromamba, and run `.ci/run install`"],
-    [
-      "three versions of Node",
-      PINNED_RUNTIMES.every(({ isMissing }) => !isMissing),
-      "install micromamba, and run `.ci/run install`",
-    ],
+    ["the oldest Node", hasOldestNode, "install micromamba, and run `.ci/run install`"],
     ["chromium", hasChromium, "apt-get install chromium, or set SLOTMESH_CHROMIUM"],
     ["the git history", hasCommit(UPGRADED_RELEASE), "clone with git, or run `git fetch --unshallow`"],
     ["redis-py (soaks)", hasRedisPy, "apt-get install python3-redis"],

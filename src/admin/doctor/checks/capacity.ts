@@ -2,7 +2,6 @@
 import { keyCountsIn, numberIn } from "../../../resp/info-fields.ts";
 import { percent } from "../../text/numbers.ts";
 import { evictableIn, exemptIn } from "../../pinned/eviction.ts";
-import { groupBy } from "../../placement/model.ts";
 import { type NodeFacts, servingShards, type DoctorSurvey } from "../facts.ts";
 import type { Severity } from "../model.ts";
 import { type Draft, listOf, subject } from "./draft.ts";
@@ -50,7 +49,7 @@ interface Use {
 
 /** Returns the nodes of each severity, with their highest use as a percentage. */
 function bySeverity(uses: readonly Use[]): { severity: Severity; nodes: NodeFacts[]; peak: string }[] {
-  return [...groupBy(uses, ({ severity }) => severity)].flatMap(([severity, group]) => {
+  return [...Map.groupBy(uses, ({ severity }) => severity)].flatMap(([severity, group]) => {
     const peak = percent(Math.max(...group.map(({ fraction }) => fraction)));
     return severity === undefined ? [] : { severity, nodes: group.map(({ node }) => node), peak };
   });
@@ -122,7 +121,7 @@ function* checkReplicas(survey: DoctorSurvey): Iterable<Draft> {
 }
 
 function* checkHosts(nodes: readonly NodeFacts[]): Iterable<Draft> {
-  const uses = [...groupBy(nodes, ({ host }) => host).values()].flatMap((members) => {
+  const uses = [...Map.groupBy(nodes, ({ host }) => host).values()].flatMap((members) => {
     // The nodes of an embedded cluster share one process, and each reports the memory of all.
     const processes = new Map(members.map(({ id, info }) => [info?.get("process_id") ?? id, info]));
     const residentBytes = [...processes.values()].reduce(

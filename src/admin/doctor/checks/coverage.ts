@@ -1,7 +1,6 @@
 // Reports what the survey could not read, so that a missing finding is not mistaken for a passed check.
 import { numberIn } from "../../../resp/info-fields.ts";
 import { count } from "../../text/numbers.ts";
-import { groupBy } from "../../placement/model.ts";
 import { type OptionalRequest, type DoctorSurvey } from "../facts.ts";
 import { type Draft, listOf } from "./draft.ts";
 
@@ -17,7 +16,7 @@ const REQUESTS = Object.keys(SUBJECTS) as OptionalRequest[];
 
 export function* checkCoverage({ isCluster, nodes }: DoctorSurvey): Iterable<Draft> {
   const restricted = nodes.filter(({ rejected }) => rejected.length > 0);
-  for (const group of groupBy(restricted, ({ rejected }) =>
+  for (const group of Map.groupBy(restricted, ({ rejected }) =>
     [...new Set(rejected)].toSorted().join(),
   ).values()) {
     const requests = REQUESTS.filter((request) => group[0]!.rejected.includes(request));

@@ -3,7 +3,6 @@ import { isSecretDirective } from "../../../config/config.ts";
 import type { Name } from "../../../config/directives.ts";
 import { serverIn } from "../../../resp/info-fields.ts";
 import { count } from "../../text/numbers.ts";
-import { groupBy } from "../../placement/model.ts";
 import type { NodeFacts, DoctorSurvey } from "../facts.ts";
 import type { Severity } from "../model.ts";
 import { type Draft, listOf, subject } from "./draft.ts";
@@ -60,7 +59,7 @@ function splitBy(
   nodes: readonly NodeFacts[],
   valueOf: (node: NodeFacts) => string | undefined,
 ): Split | undefined {
-  const groups = [...groupBy(nodes, valueOf)]
+  const groups = [...Map.groupBy(nodes, valueOf)]
     .flatMap(([value, members]) => (value === undefined ? [] : { value: value || '""', members }))
     .toSorted((a, b) => b.members.length - a.members.length);
   if (groups.length <= 1) return undefined;
@@ -109,7 +108,7 @@ function* checkSettings(nodes: readonly NodeFacts[]): Iterable<Draft> {
     };
   }
   // Defaults depend on the product and its version, so the other settings are compared only between equals.
-  const minor = [...groupBy(nodes, serverOf).values()].flatMap((equals) => {
+  const minor = [...Map.groupBy(nodes, serverOf).values()].flatMap((equals) => {
     const names = new Set(equals.flatMap(({ settings }) => Array.from(settings?.keys() ?? [])));
     return [...names].toSorted().flatMap((name) => {
       if (Object.hasOwn(RISKS, name) || !isCompared(name)) return [];

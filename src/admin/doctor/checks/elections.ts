@@ -1,7 +1,6 @@
 // Explains why no replica replaces a master that is down.
 import { numberIn } from "../../../resp/info-fields.ts";
 import { count } from "../../text/numbers.ts";
-import { groupBy } from "../../placement/model.ts";
 import { isRunning, type NodeFacts, type DoctorSurvey } from "../facts.ts";
 import { type Draft, subject } from "./draft.ts";
 import { cannotJoinElection, lostMastersRemedy } from "./last-copies.ts";
@@ -24,7 +23,7 @@ export function* checkElections({ nodes }: DoctorSurvey): Iterable<Draft> {
     if (acks === 0 || replicas.length - answering.length < acks) return undefined;
     return `with cluster-write-acks ${acks}, an acknowledged write may be only on the master and ${count(acks, "missing replica")}`;
   };
-  for (const [cause, group] of groupBy(down, causeOf)) {
+  for (const [cause, group] of Map.groupBy(down, causeOf)) {
     if (cause === undefined) continue;
     yield {
       id: "failover-blocked",

@@ -1,5 +1,4 @@
 // Names a host that is down as the cause of the findings that follow from it.
-import { groupBy } from "../../placement/model.ts";
 import type { NodeFacts, DoctorSurvey } from "../facts.ts";
 import type { FindingId } from "../model.ts";
 import { type Draft, listOf } from "./draft.ts";
@@ -24,7 +23,7 @@ const isDown = ({ failure }: NodeFacts): boolean =>
 
 /** Returns the drafts, and one for the hosts of which no node answers. It is serious if another draft is. */
 export function withLostHosts({ nodes }: DoctorSurvey, drafts: readonly Draft[]): readonly Draft[] {
-  const hosts = [...groupBy(nodes, ({ hostname, host }) => host || hostname).entries()];
+  const hosts = [...Map.groupBy(nodes, ({ hostname, host }) => host || hostname).entries()];
   const lost = hosts.flatMap(([name, group]) => (name && group.every(isDown) ? [group] : []));
   if (lost.length === 0) return drafts;
   const names = listOf(lost.map(([first]) => first!.hostname ?? first!.host));

@@ -4,7 +4,6 @@ import { modulesText, typesText } from "../../../rdb/module-types.ts";
 import { count, sizeText } from "../../text/numbers.ts";
 import { countOnline } from "../../health/health.ts";
 import { MAX_LAG_MS } from "../../health/measure.ts";
-import { groupBy } from "../../placement/model.ts";
 import {
   isRunning,
   isWorking,
@@ -37,7 +36,10 @@ export function* checkReplication(survey: DoctorSurvey): Iterable<Draft> {
 }
 
 function* checkTypes(gaps: readonly TypeGap[]): Iterable<Draft> {
-  for (const group of groupBy(gaps, ({ types, isCertain }) => `${isCertain} ${typesText(types)}`).values()) {
+  for (const group of Map.groupBy(
+    gaps,
+    ({ types, isCertain }) => `${isCertain} ${typesText(types)}`,
+  ).values()) {
     const { types, isCertain } = group[0]!;
     const problem = isCertain ? "cannot" : "did not answer, and may be unable to";
     yield {
@@ -102,9 +104,9 @@ function* checkQuorum(
     (!flags.has("nofailover") && (info === undefined || info.has("slotmesh_version")));
   const largestLoss = (members: readonly NodeFacts[]): number =>
     hasDomains
-      ? Math.max(...Array.from(groupBy(members, ({ domain }) => domain).values(), ({ length }) => length))
+      ? Math.max(...Array.from(Map.groupBy(members, ({ domain }) => domain).values(), ({ length }) => length))
       : 1;
-  for (const [needed, group] of groupBy(shards, ({ master }) => numberIn(master.settings, setting))) {
+  for (const [needed, group] of Map.groupBy(shards, ({ master }) => numberIn(master.settings, setting))) {
     if (needed === 0) continue;
     const refusing: ShardFacts[] = [];
     const atRisk: NodeFacts[] = [];
@@ -149,7 +151,7 @@ function* checkLinks(nodes: readonly NodeFacts[]): Iterable<Draft> {
   };
   const others = disconnected.filter((node) => !lastCopies.includes(node));
   const isSyncing = ({ info }: NodeFacts): boolean => numberIn(info, "master_sync_in_progress") === 1;
-  for (const [syncs, group] of groupBy(others, isSyncing))
+  for (const [syncs, group] of Map.groupBy(others, isSyncing))
     yield {
       id: "replica-disconnected",
       severity: "warning",

@@ -1,7 +1,6 @@
 // Checks certificates, and the authentication of clients, replicas and the cluster bus.
 import { isLoopbackBind } from "../../../io/serving/addresses.ts";
 import { count } from "../../text/numbers.ts";
-import { groupBy } from "../../placement/model.ts";
 import type { NodeFacts, DoctorSurvey } from "../facts.ts";
 import { type Draft, listOf, subject } from "./draft.ts";
 
@@ -34,7 +33,7 @@ function* checkCertificates(nodes: readonly NodeFacts[]): Iterable<Draft> {
   for (const [role, name, directive] of CERTIFICATES) {
     const daysOf = ({ certificateDays }: NodeFacts): number => certificateDays?.get(role) ?? Infinity;
     const expiring = nodes.filter((node) => daysOf(node) < WARNING_DAYS);
-    for (const [isUrgent, group] of groupBy(expiring, (node) => daysOf(node) < SERIOUS_DAYS)) {
+    for (const [isUrgent, group] of Map.groupBy(expiring, (node) => daysOf(node) < SERIOUS_DAYS)) {
       const days = Math.min(...group.map(daysOf));
       const when =
         days < 0 ? "has expired" : `expires in ${days === 0 ? "less than a day" : count(days, "day")}`;
@@ -62,7 +61,7 @@ function* checkNames(nodes: readonly NodeFacts[]): Iterable<Draft> {
   const isValid = (node: NodeFacts): boolean => node.certifiedNames!.includes(endpointOf(node));
   const hasOwnName = ({ certifiedNames }: NodeFacts): boolean => certifiedNames!.length > 0;
   const isSerious = (node: NodeFacts): boolean => checked.some(hasOwnName(node) ? isValid : hasOwnName);
-  for (const [isOutlier, group] of groupBy(
+  for (const [isOutlier, group] of Map.groupBy(
     checked.filter((node) => !isValid(node)),
     isSerious,
   ))
@@ -88,7 +87,7 @@ function* checkClients({ nodes, isAnonymous, isCluster }: DoctorSurvey): Iterabl
     return isDefaultOpen ? "default" : "named";
   };
   const open = nodes.filter((node) => openUsersOf(node).length > 0 && !requiresCertificate(node));
-  for (const [exposure, group] of groupBy(open, exposureOf))
+  for (const [exposure, group] of Map.groupBy(open, exposureOf))
     yield {
       id: "no-authentication",
       severity: ({ local: "note", named: "warning", default: "serious" } as const)[exposure],

@@ -4,7 +4,6 @@ import { count } from "../../text/numbers.ts";
 import { ownersOf } from "../../slot-owners.ts";
 import { countSlots, rangesText, unfilledSlotsOf } from "../../node-view.ts";
 import { isPinning } from "../../pinned/databases.ts";
-import { groupBy } from "../../placement/model.ts";
 import type { NodeFacts, DoctorSurvey } from "../facts.ts";
 import { type Draft, listOf, subject } from "./draft.ts";
 import { hasKeys, isFilling, lostMastersRemedy } from "./last-copies.ts";
@@ -27,7 +26,7 @@ export function* checkTopology(survey: DoctorSurvey): Iterable<Draft> {
 
 function* checkReachability(nodes: readonly NodeFacts[]): Iterable<Draft> {
   const unreachable = nodes.filter(({ failure }) => failure?.kind === "unreachable");
-  for (const [hasSlots, group] of groupBy(unreachable, (node) => node.hasSlots)) {
+  for (const [hasSlots, group] of Map.groupBy(unreachable, (node) => node.hasSlots)) {
     const slots = countSlots(group.flatMap((node) => node.slots));
     const what = hasSlots
       ? `${count(group.length, "master")} with ${count(slots, "slot")}`
@@ -114,7 +113,7 @@ function uncoveredRemedy(nodes: readonly NodeFacts[], fix: string | undefined): 
 
 function* checkViews(nodes: readonly NodeFacts[]): Iterable<Draft> {
   const answering = nodes.filter(({ view }) => view !== undefined);
-  const groups = [...groupBy(answering, ({ view }) => view!.signature).values()];
+  const groups = [...Map.groupBy(answering, ({ view }) => view!.signature).values()];
   const minority = groups
     .toSorted((a, b) => b.length - a.length)
     .slice(1)

@@ -2,7 +2,6 @@
 // nothing in the AOFs links those records. They are one flush if they have the same databases, and if their times
 // agree or, without timestamps, their numbers. Only an AOF that began later may have fewer.
 import { DATABASE_COUNT } from "../../../../../assembly/abi.ts";
-import { groupBy } from "../../../../admin/placement/model.ts";
 import type { AofHistory, Flush } from "./history.ts";
 
 export interface FlushRecord extends Flush {
@@ -38,7 +37,7 @@ export const isPinned = ({ databases }: Flush, histories: readonly AofHistory[])
 export function flushesOf(records: readonly FlushRecord[], histories: readonly AofHistory[]): ClusterFlush[] {
   const usedShards = histories.filter(({ isBaseEmpty, end }) => !isBaseEmpty || end.writes > 0).length;
   const isShortened = hasShortenedAof(histories);
-  return [...groupBy(records, ({ databases }) => databases.join()).values()]
+  return [...Map.groupBy(records, ({ databases }) => databases.join()).values()]
     .flatMap((alike) =>
       match(
         alike,
@@ -79,7 +78,9 @@ function match(
   });
 }
 
-const byShard = (records: readonly FlushRecord[]) => [...groupBy(records, ({ history }) => history).values()];
+const byShard = (records: readonly FlushRecord[]) => [
+  ...Map.groupBy(records, ({ history }) => history).values(),
+];
 const hasTimestamps = ({ lastSecond }: AofHistory): boolean => lastSecond !== undefined;
 
 /** Without timestamps, a record that ends its AOF has the time of the file. True if all do, and those times agree. */
@@ -121,5 +122,5 @@ function burstsOf(records: readonly FlushRecord[], gap: number): (readonly Flush
     if (i > 0 && second - seconds[i - 1]! > gap) burst++;
     burstOf.set(second, burst);
   }
-  return [...groupBy(records, ({ second = 0 }) => burstOf.get(second)).values()];
+  return [...Map.groupBy(records, ({ second = 0 }) => burstOf.get(second)).values()];
 }
