@@ -138,6 +138,11 @@ export class Filter {
     return slot;
   }
 
+  /** Returns the number of slots that a lookup may compare. */
+  lookupSteps(): u64 {
+    return 2 * this.count * this.bucketSize;
+  }
+
   has(hash: u64): bool {
     return this.find(hash, fingerprintOf(hash)) != 0;
   }

@@ -11,12 +11,16 @@ export const FULL: i32 = 2;
 
 /** An entry of the journal: | slot's address u32 | earlier content u8 | */
 const ENTRY_BYTES: u32 = 5;
+/** The cost of moving one fingerprint, apart from the search of its other bucket. */
+const DISPLACEMENT_STEPS: u32 = 8;
 const journal = Scratch.at(memory.data(512, 8), 512);
 
 const CURRENT: usize = memory.data(offsetof<Insertion>(), 8);
 
 @unmanaged
 export class Insertion {
+  /** The work so far (../work.ts). */
+  steps: u64;
   filter: Filter;
   addedCount: u32;
   /** The number of sub-filters before the command. */
@@ -26,17 +30,23 @@ export class Insertion {
   static begin(filter: Filter): Insertion {
     const insertion = changetype<Insertion>(CURRENT);
     insertion.filter = filter;
+    insertion.steps = 0;
     insertion.addedCount = 0;
     insertion.earlierCount = filter.count;
     return insertion;
   }
 
+  has(hash: u64): bool {
+    this.steps += this.filter.lookupSteps();
+    return this.filter.has(hash);
+  }
+
   add(hash: u64): i32 {
     const filter = this.filter;
-    let result = place(filter, hash);
+    let result = place(this, hash);
     if (result == FULL && filter.expansion != 0) {
       const status = filter.growTo(filter.count + 1);
-      result = status != 0 ? status : place(filter, hash);
+      result = status != 0 ? status : place(this, hash);
     }
     if (result == ADDED) this.addedCount++;
     return result;
@@ -54,22 +64,25 @@ export class Insertion {
   }
 }
 
-function place(filter: Filter, hash: u64): i32 {
-  const slot = filter.find(hash, EMPTY);
-  if (slot == 0) return displace(filter, hash);
+function place(insertion: Insertion, hash: u64): i32 {
+  insertion.steps += insertion.filter.lookupSteps();
+  const slot = insertion.filter.find(hash, EMPTY);
+  if (slot == 0) return displace(insertion, hash);
   if (!journal.reserve(ENTRY_BYTES)) return REFUSED_OUT_OF_MEMORY;
   exchange(slot, fingerprintOf(hash));
   return ADDED;
 }
 
 /** Makes room in the newest sub-filter, by moving a chain of fingerprints to their other buckets. */
-function displace(filter: Filter, hash: u64): i32 {
+function displace(insertion: Insertion, hash: u64): i32 {
+  const filter = insertion.filter;
   const start = journal.length;
   const newest = filter.count - 1;
   let position = <u32>hash;
   let homeless = fingerprintOf(hash);
   for (let step: u32 = 0; step < filter.maxIterations; step++) {
     if (!journal.reserve(2 * ENTRY_BYTES)) return REFUSED_OUT_OF_MEMORY;
+    insertion.steps += DISPLACEMENT_STEPS + filter.bucketSize;
     homeless = exchange(filter.bucketAt(newest, position) + (step % filter.bucketSize), homeless);
     position = otherPosition(position, homeless);
     const slot = filter.findInBucket(filter.bucketAt(newest, position), EMPTY);

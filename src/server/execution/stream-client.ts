@@ -46,7 +46,10 @@ function fatalCauseOf(error: string): string | undefined {
   return `a RESTORE of key ${error.slice(UNSUPPORTED_PAYLOAD_PREFIX.length)}`;
 }
 
-/** RedisBloom propagates an addition that a full filter has refused. Every other propagated write has succeeded. */
+/**
+ * RedisBloom propagates an addition that a full Bloom filter has refused. The modules also propagate commands that
+ * fail for some of their items, but an error inside an array does not stop the replay.
+ */
 const FILTER_IS_FULL = "ERR non scaling filter is full";
 
 /** True if a module's command has failed for a limit or for its form, which other data cannot excuse. */

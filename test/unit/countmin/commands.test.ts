@@ -58,6 +58,14 @@ test("a counter saturates", () => {
   expect(send("CMS.QUERY k a b")).toEqual([2 ** 32 - 1, 2 ** 32 - 1]);
 });
 
+test("items that take too long to hash in every row are refused", () => {
+  send("CMS.INITBYDIM deep 1 4096");
+  const long = "x".repeat(2 ** 18);
+  for (const line of [`INCRBY deep a 1 ${long} 1`, `QUERY deep ${long}`, `QUERY deep${" a".repeat(16_000)}`])
+    expect(send(`CMS.${line}`)).toStartWith("-CMS: too many items or bytes");
+  expect([send("CMS.QUERY deep a"), send(`CMS.INCRBY k ${long} 1`)]).toEqual([[0], [1]]);
+});
+
 test("a merge that repeats a large source too often is refused", () => {
   send("CMS.INITBYDIM large 1048576 1");
   expect(send(`CMS.MERGE large 1025${" large".repeat(1025)}`)).toStartWith("-CMS: sources exceed");

@@ -94,3 +94,21 @@ test("an insertion that runs out of memory changes nothing", () =>
       ...numbers(60, step * 60),
     ]),
   ));
+
+test("an insertion that displaces for too long is rolled back", () => {
+  send("CF.RESERVE k 510 BUCKETSIZE 255 MAXITERATIONS 65535 EXPANSION 0");
+  const before = digest("k");
+  const reply = engine.reply("CF.INSERT", "k", "ITEMS", ...numbers(10_000));
+  expect([reply, digest("k")]).toEqual([expect.stringMatching(/^-ERR too many items/), before]);
+  expect(engine.reply("CF.INSERT", "k", "ITEMS", ...numbers(511))).toContain(-1);
+});
+
+test("too many lookups in many wide sub-filters are refused", () => {
+  send("CF.RESERVE small 510 BUCKETSIZE 255");
+  send("CF.ADD small a");
+  const header = Buffer.from(engine.chunks("small", "CF.SCANDUMP")[0]![1]);
+  header.writeUInt16LE(4096, 24); // the number of sub-filters
+  engine.must("CF.LOADCHUNK", "k", 1, header);
+  expect(engine.reply("CF.MEXISTS", "k", ...numbers(515))).toStartWith("-ERR too many items");
+  expect(send("CF.MEXISTS k a b")).toEqual([0, 0]);
+});

@@ -56,6 +56,14 @@ test("a command with too many items for a large heap is refused", () => {
   expect(send(`TOPK.ADD large${" a".repeat(6000)}`)).toStartWith("-TopK: too many items");
 });
 
+test("items that take too long to count in every row are refused", () => {
+  send("TOPK.RESERVE deep 1 1 4096 0.999");
+  const long = "x".repeat(2 ** 18);
+  for (const line of [`ADD deep a ${long}`, `COUNT deep ${long}`, `INCRBY deep${" a 100000".repeat(512)}`])
+    expect(send(`TOPK.${line}`)).toStartWith("-TopK: too many items or bytes");
+  expect([send("TOPK.LIST deep"), send(`TOPK.ADD k ${long}`)]).toEqual([[], [null]]);
+});
+
 test.each([
   [0.9, 30, 150],
   [0.999, 1000, 1000],

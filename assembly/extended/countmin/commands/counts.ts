@@ -14,8 +14,12 @@ import {
   replySimple,
 } from "../../../wire/reply";
 import { findForRead, findForWrite, reportChange } from "../../request";
+import { checkWork, itemBytes } from "../../work";
 import { SATURATED, Sketch } from "../value";
 import { isSketch, refuseKey } from "./key";
+
+/** The cost of finding an item's counter in one row, apart from the item's bytes. */
+const ROW_STEPS: u64 = 16;
 
 /** CMS.INCRBY key item increment [item increment ...] */
 export function cmsIncrby(): i32 {
@@ -27,6 +31,8 @@ export function cmsIncrby(): i32 {
     // Later releases of Redis accept a negative increment.
     if (parsedInteger < 0) return refuse("CMS: Number cannot be negative", Cause.Unsupported);
   }
+  const status = checkItems(recordOf<Sketch>(entry), 2);
+  if (status != 0) return status;
   if (!beginArray(Args.count() / 2 - 1)) return REFUSED_OUT_OF_MEMORY;
   for (let i: u32 = 2; i < Args.count(); i += 2) {
     parse(Args.ptr(i + 1), Args.length(i + 1));
@@ -42,10 +48,17 @@ export function cmsIncrby(): i32 {
 export function cmsQuery(): i32 {
   const entry = findForRead();
   if (!isSketch(entry)) return refuseKey(entry);
+  const status = checkItems(recordOf<Sketch>(entry), 1);
+  if (status != 0) return status;
   if (!beginArray(Args.count() - 2)) return REFUSED_OUT_OF_MEMORY;
   for (let i: u32 = 2; i < Args.count(); i++)
     replyInteger(recordOf<Sketch>(entry).estimate(Args.ptr(i), Args.length(i)));
   return 0;
+}
+
+/** Each row hashes each item. `stride` is the number of arguments per item. */
+function checkItems(sketch: Sketch, stride: u32): i32 {
+  return checkWork(sketch.depth * (itemBytes(stride) + ROW_STEPS * ((Args.count() - 2) / stride)), "CMS:");
 }
 
 /** Starts an array of one-line replies. Returns false if out of memory. */

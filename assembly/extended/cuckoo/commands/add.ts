@@ -7,6 +7,7 @@ import { Args } from "../../../wire/args";
 import { Cause, refuse } from "../../../wire/refusal";
 import { MAX_LINE_BYTES, Reply, replyArray, replyBoolean, replyInteger } from "../../../wire/reply";
 import { findForWrite, placeOrDispose, recordRequest, reportWrite } from "../../request";
+import { checkWork } from "../../work";
 import { Filter, TOO_MANY_SUB_FILTERS } from "../filter";
 import { FULL, Insertion } from "../insertion";
 import { createEntry, hashOfArgument, isFilter, refuseKey } from "./key";
@@ -112,12 +113,12 @@ function addItems(filter: Filter, first: u32, form: u32): i32 {
 }
 
 function addItem(insertion: Insertion, hash: u64, form: u32): i32 {
-  const isWanted = (form & IF_ABSENT) == 0 || !insertion.filter.has(hash);
+  const isWanted = (form & IF_ABSENT) == 0 || !insertion.has(hash);
   const result = isWanted ? insertion.add(hash) : 0;
   if (result < 0) return result;
   if (result == FULL && (form & MULTIPLE) == 0) return refuse("Filter is full");
   if (result == FULL) replyInteger(-1);
   else if (form == (MULTIPLE | IF_ABSENT)) replyInteger(i64(isWanted));
   else replyBoolean(isWanted);
-  return 0;
+  return checkWork(insertion.steps, "ERR");
 }

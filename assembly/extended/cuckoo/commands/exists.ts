@@ -11,6 +11,7 @@ import {
   replyInteger,
 } from "../../../wire/reply";
 import { findForRead } from "../../request";
+import { checkWork } from "../../work";
 import { Filter } from "../filter";
 import { hashOfArgument, isFilter } from "./key";
 
@@ -25,6 +26,10 @@ export function cfExists(): i32 {
 export function cfMexists(): i32 {
   if (!Reply.reserve(MAX_LINE_BYTES + Args.count() * BOOLEAN_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const entry = findForRead();
+  const status = isFilter(entry)
+    ? checkWork(recordOf<Filter>(entry).lookupSteps() * (Args.count() - 2), "ERR")
+    : 0;
+  if (status != 0) return status;
   replyArray(Args.count() - 2);
   for (let i: u32 = 2; i < Args.count(); i++) replyBoolean(contains(entry, i));
   return 0;

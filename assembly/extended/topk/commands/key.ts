@@ -1,21 +1,36 @@
 // The checks that the TOPK commands share.
 import { REFUSED_WRONG_TYPE } from "../../../abi";
 import { recordOf } from "../../../kinds/extended";
-import { Cause, refuse } from "../../../wire/refusal";
+import { Args } from "../../../wire/args";
+import { refuse } from "../../../wire/refusal";
 import { Reply } from "../../../wire/reply";
+import { checkWork, itemBytes } from "../../work";
 import { Sketch } from "../sketch";
 import { TOP_K } from "../value";
 
-/** Bounds the time of a request. Each of its items may visit the whole heap and every row. */
-const MAX_VISITS: u64 = 1 << 29;
+/** The cost of one position of the heap. */
+const POSITION_STEPS: u64 = 2;
+/** The cost of an item in one row, apart from its bytes. The decay of a large increment draws many numbers. */
+const ROW_STEPS: u64 = 64;
+const INCREMENT_ROW_STEPS: u64 = 512;
 
-/** Returns 0 if the entry is a sketch that can handle `items` items in one request, or else a refusal. */
-export function checkSketch(entry: usize, items: u32 = 0): i32 {
+/** Returns 0 if the entry is a sketch, or else a refusal. */
+export function checkSketch(entry: usize): i32 {
   if (entry == 0) return refuse("TopK: key does not exist");
-  if (!TOP_K.isKindOf(entry)) return REFUSED_WRONG_TYPE;
+  return TOP_K.isKindOf(entry) ? 0 : REFUSED_WRONG_TYPE;
+}
+
+/**
+ * Like `checkSketch`, for a request with items. Each item may visit the whole heap, and each row hashes the item.
+ * @param stride 2 if each item has an increment, or else 1
+ */
+export function checkItems(entry: usize, stride: u32): i32 {
+  const status = checkSketch(entry);
+  if (status != 0) return status;
   const sketch = recordOf<Sketch>(entry);
-  if (<u64>items * (sketch.k + sketch.depth) <= MAX_VISITS) return 0;
-  return refuse("TopK: too many items for a sketch of this size, send fewer per command", Cause.Size);
+  const itemSteps =
+    POSITION_STEPS * sketch.k + (stride == 1 ? ROW_STEPS : INCREMENT_ROW_STEPS) * sketch.depth;
+  return checkWork(itemSteps * ((Args.count() - 2) / stride) + itemBytes(stride) * sketch.depth, "TopK:");
 }
 
 /** Like `Reply.reserve`, for a size that may exceed 32 bits. */

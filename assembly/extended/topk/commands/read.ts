@@ -19,7 +19,7 @@ import {
 } from "../../../wire/reply";
 import { findForRead } from "../../request";
 import { ABSENT, Sketch, fingerprintOf } from "../sketch";
-import { checkSketch, reserveLongReply } from "./key";
+import { checkItems, checkSketch, reserveLongReply } from "./key";
 
 const INFO_FIELDS: u32 = 4;
 
@@ -50,7 +50,7 @@ export function topkCount(): i32 {
 
 function replyPerItem(repliesCounts: bool): i32 {
   const entry = findForRead();
-  const status = checkSketch(entry, Args.count() - 2);
+  const status = checkItems(entry, 1);
   if (status != 0) return status;
   if (!reserveLongReply(<u64>Args.count() * MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const sketch = recordOf<Sketch>(entry);

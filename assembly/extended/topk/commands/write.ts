@@ -20,7 +20,7 @@ import { findForWrite, placeOrDispose, reportChange, reportWrite } from "../../r
 import { allocZeroed, canEverFit } from "../../size";
 import { ABSENT, Sketch, createName, fingerprintOf, isWithinLimits } from "../sketch";
 import { TOP_K } from "../value";
-import { checkSketch, reserveLongReply } from "./key";
+import { checkItems, reserveLongReply } from "./key";
 
 const DEFAULT_WIDTH: u32 = 8;
 const DEFAULT_DEPTH: u32 = 7;
@@ -98,7 +98,7 @@ export function topkIncrby(): i32 {
 function addItems(stride: u32): i32 {
   const entry = findForWrite();
   const given = (Args.count() - 2) / stride;
-  const status = checkSketch(entry, given);
+  const status = checkItems(entry, stride);
   if (status != 0) return status;
   const sketch = recordOf<Sketch>(entry);
   let count: u32 = 0;

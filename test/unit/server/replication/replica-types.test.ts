@@ -190,3 +190,22 @@ test("an addition to a full filter, which RedisBloom propagates, is only logged"
   expect(stopOf(node, "BF.RESERVE f 0.001 1 NONSCALING", "BF.ADD f a", "BF.ADD f b")).toBeUndefined();
   expect(logOf(node)).toContain("filter is full");
 });
+
+test.each([
+  ["CF.RESERVE k 2 BUCKETSIZE 1 EXPANSION 0", "CF.INSERT k ITEMS a a a"],
+  ["CMS.INITBYDIM k 1 1", "CMS.INCRBY k a 4294967295"],
+  ["TOPK.RESERVE k 1", "TOPK.INCRBY k a 1 b -1"],
+  ["TS.ADD k 5 1", "TS.MADD k 5 2 absent 5 2"],
+])("after %s, a replica continues although %s fails for an item", (setUp, request) => {
+  const node = masterAfter(setUp);
+  expect(stopOf(node, request)).toBeUndefined();
+  expect(new Peer(node).ask(...request.split(" "))).toMatch(/^\*.*\r\n:?-/s);
+});
+
+test("a replica runs a sketch command that is too slow for its own clients", () => {
+  const node = masterAfter("TOPK.RESERVE top 100000");
+  const request = `TOPK.ADD top${" a".repeat(6000)}`;
+  expect(new Peer(node).ask(...request.split(" "))).toContain("too many items");
+  expect(stopOf(node, request)).toBeUndefined();
+  expect(new Peer(node).must("TOPK.COUNT", "top", "a")).toContain(":6000");
+});
