@@ -69,6 +69,8 @@ export interface Context {
    * @returns true if the command changed data
    */
   run(command: EngineCommand, words: readonly Word[], keyAt?: number, head?: number): boolean;
+  /** Like `run`. Replicas and the AOF get all of the command's records or none, also if the client was blocked. */
+  runAtomically(command: EngineCommand, words: readonly Word[]): void;
   /** Like `run`, but for a read-only command. The reply is always appended. */
   read(command: EngineCommand, words: readonly Word[], keyAt?: number): void;
   /**

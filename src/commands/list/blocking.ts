@@ -31,7 +31,7 @@ export function blmovem(ctx: Context, args: Args, reply: Reply): void {
   const want = {
     type: TYPE_LIST,
     has: (context) => context.keys.values.listLength(source) >= needed,
-    take: (context) => void context.run(engine.lmovem, words),
+    take: (context) => context.runAtomically(engine.lmovem, words),
     dependsOnGrowth: needed > 1,
     target,
   } satisfies WaitCondition;

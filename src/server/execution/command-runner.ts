@@ -16,6 +16,7 @@ import {
   STATE_LACKED_RUN,
   STATE_NO_TOUCH,
   STATE_PROTOCOL,
+  STATE_RECORD_COUNT,
   STATE_REPLY,
   STATE_REPLY_END,
   STATE_SLOT,
@@ -52,6 +53,7 @@ const TAGS_CURSORS = STATE_TAGS_CURSORS >> 2;
 const STRING_MAX = STATE_STRING_MAX >> 2;
 const EVENT_COUNT = STATE_EVENT_COUNT >> 2;
 const FOUND_LARGE = STATE_FOUND_LARGE >> 2;
+const RECORD_COUNT = STATE_RECORD_COUNT >> 2;
 const REPLY = STATE_REPLY >> 2;
 const SLOT = STATE_SLOT >> 2;
 const REPLY_END = STATE_REPLY_END >> 2;
@@ -287,13 +289,15 @@ export class CommandRunner {
 
   /**
    * True if an engine command may log several records that readers must apply together: the expiry of a key and
-   * the write that replaces it, or the creation of a Bloom or cuckoo filter and its first items.
+   * the write that replaces it, the creation of a Bloom or cuckoo filter and its first items, or the push and the
+   * pop of LMOVEM.
    */
   #needsUnit(id: number, status: number): boolean {
     const { requests, table } = this.parts;
     if (requests.memory.u32[EVENT_COUNT] !== 0) return true;
     if (status < RECORDED) return false;
     const { group } = table.rows[id]!;
+    if (group === "list") return requests.memory.u32[RECORD_COUNT]! > 1;
     return group === "bf" || group === "cf";
   }
 

@@ -90,6 +90,10 @@ export class RequestContext implements Context {
     return status > 0;
   }
 
+  runAtomically(command: EngineCommand, words: readonly Word[]): void {
+    this.parts.changes.inUnit(() => this.run(command, words));
+  }
+
   read(command: EngineCommand, words: readonly Word[], keyAt = 1): void {
     this.#inner.run(command, words, keyAt);
   }

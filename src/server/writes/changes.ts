@@ -270,6 +270,17 @@ export class Changes {
     this.#unit.end();
   }
 
+  /** Logs the records of `write` as one unit, or as a part of the current one. */
+  inUnit(write: () => void): void {
+    if (!this.#unit.isClosed) return write();
+    this.beginUnit();
+    try {
+      write();
+    } finally {
+      this.endUnit();
+    }
+  }
+
   /** Keeps the current unit out of the log until `endUnit`, so that it can be suspended. */
   deferUnit(): void {
     this.#unit.defer();

@@ -230,6 +230,9 @@ export class InProcess {
         this.#changes += outcome;
         return outcome > 0;
       },
+      runAtomically(command, words) {
+        this.run(command, words);
+      },
       read: (command, words, keyAt = 1) => {
         this.#inner.run(command, words, keyAt);
       },

@@ -46,6 +46,21 @@ scenario("LMOVEM notifies of one push and one pop", async (sim) => {
   );
 });
 
+scenario("the push and the pop of a move are logged in one transaction", async (sim) => {
+  const server = await startStandalone(sim, 1, { appendonly: "yes", appendfsync: "always" });
+  const blocked = send(server, "BLMOVEM a b LEFT RIGHT 0");
+  await untilInfo(sim, server, "clients", "blocked_clients", "1");
+  await run(server, "LPUSH a 1 2 3 4 5");
+  await blocked;
+  await run(server, "LMOVEM a b LEFT RIGHT");
+  await run(server, "BLMOVEM a b LEFT RIGHT 0");
+  await run(server, "EVAL redis.call('BLMOVEM','a','b','LEFT','RIGHT',0)redis.call('DEL','a') 0");
+  const log = String(server.volume.read("appendonlydir/appendonly.aof.1.incr.aof"));
+  expect(log.match(/MULTI|EXEC|RPUSH|LPOP|DEL/g)!.join(" ")).toBe(
+    `${"MULTI RPUSH LPOP EXEC ".repeat(3)}MULTI RPUSH LPOP DEL EXEC`,
+  );
+});
+
 for (const version of ["7.0", "8"]) {
   scenario(`BLMOVEM EXACTLY waits until the list has grown, compat-version ${version}`, async (sim) => {
     const server = await startStandalone(sim, 1, { "compat-version": version });
