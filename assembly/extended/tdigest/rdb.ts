@@ -6,7 +6,8 @@
 //
 //   (2 * the node's index + 1 if the node is in the buffer) / TAG_SCALE
 //
-// RedisBloom's weights are integers, so the tags mean nothing to it.
+// RedisBloom 8.8 keeps weights as integers. A release that validates them may refuse a tag, so the copy tools remove the
+// tags for such a target (src/copy/source/plain-digest.ts).
 import { REFUSED_OUT_OF_MEMORY } from "../../abi";
 import { RDB_PAYLOAD_DAMAGED } from "../../rdb/format";
 import { Field } from "../../rdb/module/field";

@@ -24,7 +24,7 @@ import { corruptValue, keyText, RdbError, UnsupportedValueError } from "../../rd
 import { foreignTypeName, KEYDB_EXPIRIES_LOST } from "../../rdb/foreign-formats.ts";
 import { HashTemplates, isTemplateType } from "../../rdb/hash-templates.ts";
 import { knownVersion } from "../../rdb/header.ts";
-import { SERIES_TYPE } from "../../rdb/module-types.ts";
+import { SERIES_TYPE, T_DIGEST_TYPE } from "../../rdb/module-types.ts";
 import { PayloadBuilder, payloadVersion } from "../../rdb/payload.ts";
 import { COLLECTIONS } from "../../rdb/reader.ts";
 import type { RdbValue } from "../../rdb/sink.ts";
@@ -45,6 +45,7 @@ import { missingTypes } from "../../admin/type-support.ts";
 import { connectServer, type Deployment, type CopiedShard } from "../deployment.ts";
 import type { KeySink, SourceKey } from "../model.ts";
 import { rdbVersionOf } from "../rdb-versions.ts";
+import { withWholeWeights } from "./plain-digest.ts";
 import { ruleDestinations, RULES_NOT_DUMPED } from "./series-rules.ts";
 import type { StreamSplitter } from "./stream-pieces.ts";
 import { ValueEngine } from "./value-engine.ts";
@@ -82,6 +83,8 @@ export class ValueDecoder extends ValueEngine {
    * released. All other payloads have version 10. Default: 10, which every supported server reads.
    */
   streamVersion: number = RDB_VERSION;
+  /** False to pass a t-digest on without the order of its buffer, which only slotmesh reads. Default: true. */
+  keepsDigestBuffers = true;
   readonly #payloads = new PayloadBuilder(this.rdb);
   /** By name: the module types that a master of the target lacks. */
   readonly #missingTypes = new Map<string, { readonly description: string; readonly server: string }>();
@@ -91,9 +94,10 @@ export class ValueDecoder extends ValueEngine {
     super();
   }
 
-  /** Keeps every detail of streams that all masters of the target can read, and excludes the types that they lack. */
+  /** Keeps every detail of values that all masters of the target can read, and excludes the types that they lack. */
   async adaptTo(target: Deployment): Promise<void> {
     this.streamVersion = Math.min(...target.shards.map(rdbVersionOf));
+    this.keepsDigestBuffers = target.shards.every(({ product }) => product === "slotmesh");
     await this.excludeTypesMissingIn(target);
   }
 
@@ -172,7 +176,12 @@ export class ValueDecoder extends ValueEngine {
     const value = this.open(key, RDB_TYPE_MODULE, true);
     value.feed(bytes);
     value.abandon();
-    return this.#payloads.build(RDB_TYPE_MODULE, [bytes], RDB_VERSION);
+    const dropsBuffer = !this.keepsDigestBuffers && moduleTypeName(bytes) === T_DIGEST_TYPE.name;
+    return this.#payloads.build(
+      RDB_TYPE_MODULE,
+      [dropsBuffer ? withWholeWeights(bytes) : bytes],
+      RDB_VERSION,
+    );
   }
 
   #stream(key: SourceKey, type: number, sink: KeySink): RdbValue {

@@ -1,7 +1,11 @@
 // Time series, their compaction rules and the sketches in backup, restore, import and verify.
 import { beforeEach, describe, expect, test } from "bun:test";
 import { join } from "node:path";
+import { bulkOf } from "../../../src/client/replies.ts";
+import { connectServer, surveyDeployment } from "../../../src/copy/deployment.ts";
 import { Selection } from "../../../src/copy/selection.ts";
+import { NO_VALUES, overrideSink } from "../../../src/copy/sinks.ts";
+import { ValueDecoder } from "../../../src/copy/source/values.ts";
 import type { VerifyReport } from "../../../src/copy/verify/report.ts";
 import { verify } from "../../../src/copy/verify/verify.ts";
 import { fileScope } from "../../support/cleanup.ts";
@@ -221,4 +225,28 @@ test.skipIf(!hasReferenceServer())("a target without the types gets none of them
     "a top-k sketch (type TopK-TYPE)": 1,
     "a t-digest (type TDIS-TYPE)": 1,
   });
+});
+
+test("a t-digest reaches another product with whole weights, and verify accepts that copy", async () => {
+  await runImport(source, cluster);
+  const deployment = await surveyDeployment(cluster.target);
+  const unmergedAfterCopyTo = async (product: "slotmesh" | "Redis"): Promise<Plain> => {
+    const decoder = new ValueDecoder();
+    await decoder.adaptTo({
+      ...deployment,
+      shards: deployment.shards.map((shard) => ({ ...shard, product })),
+    });
+    const copied: Uint8Array[] = [];
+    const sink = overrideSink(NO_VALUES, { payload: (_, blocks) => void copied.push(...blocks) });
+    const link = await connectServer(source.target);
+    const [dump] = await link.pipeline([["DUMP", "digest"]]).finally(() => link.close());
+    decoder.dump({ database: 0, key: Buffer.from("digest"), expireAtMs: undefined }, bulkOf(dump), sink);
+    await cluster.client.must("RESTORE", "digest", 0, Buffer.concat(copied), "REPLACE");
+    expect(await compare()).toMatchObject({ ok: true });
+    const info = (await cluster.client.must("TDIGEST.INFO", "digest")) as Plain[];
+    expect(info[info.indexOf("Observations") + 1]).toBe(900);
+    return info[info.indexOf("Unmerged nodes") + 1]!;
+  };
+  expect(await unmergedAfterCopyTo("slotmesh")).toBeGreaterThan(0);
+  expect(await unmergedAfterCopyTo("Redis")).toBe(0);
 });
