@@ -142,7 +142,7 @@ test("keeps as much of a consumer group as the target reads", () => {
 
 test("derives the RDB version of a server from its release", () => {
   const redis = ["7.0.15", "7.2.5", "8.6.1", "8.8.0", "8.10.0"];
-  expect(redis.map((version) => rdbVersionOf({ product: "Redis", version }))).toEqual([10, 11, 12, 14, 14]);
+  expect(redis.map((version) => rdbVersionOf({ product: "Redis", version }))).toEqual([10, 11, 13, 14, 14]);
   expect(rdbVersionOf({ product: "Valkey", version: "9.1.0" })).toBe(11);
   for (const version of ["0.2.0", VERSION]) expect(rdbVersionOf({ product: "slotmesh", version })).toBe(14);
   expect(rdbVersionOf({ product: undefined, version: undefined })).toBe(10);
