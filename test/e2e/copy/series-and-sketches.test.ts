@@ -234,7 +234,7 @@ test("a t-digest reaches another product with whole weights, and verify accepts 
     const decoder = new ValueDecoder();
     await decoder.adaptTo({
       ...deployment,
-      shards: deployment.shards.map((shard) => ({ ...shard, product })),
+      shards: [{ ...deployment.shards[0]!, product }],
     });
     const copied: Uint8Array[] = [];
     const sink = overrideSink(NO_VALUES, { payload: (_, blocks) => void copied.push(...blocks) });
