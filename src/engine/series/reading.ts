@@ -64,15 +64,22 @@ export class Reading {
       for (let isDone = false; !isDone;) {
         isDone = memory.wasm.seriesStep(query) !== 0;
         const { ptr, length } = memory.result();
-        this.charge(length);
-        append(rows, memory.bytes.subarray(ptr, ptr + length));
+        append(rows, memory.bytes.subarray(ptr + Math.max(0, length - wantedBytes), ptr + length));
+        this.charge(Math.min(length, wantedBytes));
+        // Only the last rows of a tail are wanted. Dropping the others in batches keeps the cost linear.
+        if (rows.end >= (isDone ? wantedBytes : 2 * wantedBytes)) this.#keepLast(rows, wantedBytes);
         yield;
       }
       if (isWhole || rows.end >= wantedBytes) break;
-      this.charge(-rows.end);
-      rows.end = 0;
+      this.#keepLast(rows, 0);
     }
-    return { width, bytes: rows.bytes.subarray(Math.max(0, rows.end - wantedBytes), rows.end) };
+    return { width, bytes: rows.bytes.subarray(0, rows.end) };
+  }
+
+  #keepLast(rows: GrowingBytes, bytes: number): void {
+    rows.bytes.copyWithin(0, rows.end - bytes, rows.end);
+    this.charge(bytes - rows.end);
+    rows.end = bytes;
   }
 
   /** Appends each row as a RESP array. */

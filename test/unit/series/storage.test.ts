@@ -2,14 +2,18 @@
 // invariant.
 import "../../support/debug-engine.ts";
 import { expect, test } from "bun:test";
+import { finish } from "../../../src/commands/series/output.ts";
+import { parseRange } from "../../../src/commands/series/range.ts";
+import { Words } from "../../../src/commands/series/words.ts";
 import type { Checks } from "../../../src/engine/checked.ts";
 import { AGGREGATORS, MAX_TIME } from "../../../src/engine/series/model.ts";
+import { Reading } from "../../../src/engine/series/reading.ts";
 import { mutated } from "../../support/fuzz/mutations.ts";
 import { Random, seeded } from "../../support/random.ts";
 import { payload } from "../../support/rdb/rdbforms.ts";
 import { repetitions } from "../../support/repetitions.ts";
 import type { Argument } from "../../support/resp.ts";
-import { SeriesEngine } from "../../support/series/engine.ts";
+import { listOf, SeriesEngine } from "../../support/series/engine.ts";
 
 /** The RDB version and the checksum. */
 const FOOTER_BYTES = 10;
@@ -60,6 +64,20 @@ test("a huge number of empty buckets is refused, unless COUNT limits it", () => 
     [2 ** 50 - 1, 0],
     [2 ** 50, 2],
   ]);
+});
+
+test("a reverse range with COUNT neither keeps nor counts the earlier rows of its chunk", () => {
+  const engine = new SeriesEngine();
+  engine.create("k", "CHUNK_SIZE 1048576");
+  engine.must("TS.MADD", ...samplesOf("k", 5000));
+  const reading = new Reading(engine.store);
+  // The request has room for 1000 more rows.
+  reading.charge(128 * 2 ** 20 - 16_000);
+  const [range] = parseRange(new Words("ts.revrange", ["-", "+", "COUNT", "3"]), { at: 0 }).ranges;
+  const rows = finish(reading.rows(reading.view(engine.entry("k")), range));
+  reading.close();
+  expect(listOf(rows).map(([time]) => time)).toEqual([49_970, 49_980, 49_990]);
+  expect(rows.bytes.buffer.byteLength).toBeLessThan(1000);
 });
 
 test("a payload keeps its rule only under its own key", () => {
