@@ -47,11 +47,16 @@ function entryOf(key: Text, isWrite: bool): usize {
   return isWrite ? lookupWrite(slot, key.ptr(), key.length) : lookupPeek(slot, key.ptr(), key.length);
 }
 
+/** During RENAME, a series has two records, which share their blocks. */
+function isSame(a: Series, b: Series): bool {
+  return a.head == b.head;
+}
+
 /** Returns the entry of a rule's destination, or 0 if the rule has ended. */
 export function destinationOf(source: Series, rule: Rule, isWrite: bool): usize {
   const entry = entryOf(rule.key(), isWrite);
   const destination = Series.of(entry);
-  if (destination == null || destination == source || destination.source == null) return 0;
+  if (destination == null || isSame(destination, source) || destination.source == null) return 0;
   return destination.source!.key().equals(source.head.key()) ? entry : 0;
 }
 
@@ -59,7 +64,7 @@ export function destinationOf(source: Series, rule: Rule, isWrite: bool): usize 
 export function sourceOf(destination: Series, isWrite: bool): Series | null {
   if (destination.source == null) return null;
   const source = Series.of(entryOf(destination.source!.key(), isWrite));
-  if (source == null || source == destination) return null;
+  if (source == null || isSame(source, destination)) return null;
   return load<usize>(source.cellOfRule(destination.head.key())) == 0 ? null : source;
 }
 
@@ -105,15 +110,24 @@ export function setSource(destination: Series, key: Text | null): bool {
   return setCell(destination, cell, block) && (old == null || Journal.retire(old));
 }
 
-/** Makes the series that are linked to `series` name the key of `head` instead. */
+/**
+ * Makes the series that are linked to `series` name the key of `head` instead. Removes the links that have ended,
+ * because they could match the links of the key that `series` replaces.
+ */
 export function relink(series: Series, head: Head): bool {
   const key = head.key();
-  for (let rule = series.rules; rule != null; rule = rule!.next) {
+  for (let cell = series.rulesCell(); load<usize>(cell) != 0;) {
+    const rule = load<Rule>(cell);
     const destination = destinationOf(series, rule, true);
-    if (destination != 0 && !setSource(recordOf<Series>(destination), key)) return false;
+    if (destination == 0) {
+      if (!removeRule(series, cell)) return false;
+      continue;
+    }
+    if (!setSource(recordOf<Series>(destination), key)) return false;
+    cell = rule.nextCell();
   }
   const source = sourceOf(series, true);
-  if (source == null) return true;
+  if (source == null) return series.source == null || setSource(series, null);
   // The series may replace another destination of its source.
   const replaced = source.cellOfRule(key);
   if (load<usize>(replaced) != 0 && !removeRule(source, replaced)) return false;

@@ -95,6 +95,43 @@ test("a payload keeps its rule only under its own key", () => {
   expect(engine.range("d")).toEqual([[0, 5]]);
 });
 
+test.each([
+  ["source", "old", "d", "k"],
+  ["destination", "k", "old", "d"],
+])("a rule ends when a former %s is renamed over its key", (_, source, destination, replaced) => {
+  const engine = new SeriesEngine();
+  const other = replaced === "k" ? "d" : "k";
+  for (const key of ["k", "d", "old"]) engine.create(key);
+  engine.link(source, destination, "max", 10);
+  engine.must("DEL", other);
+  engine.create(other);
+  engine.link("k", "d", "sum", 10);
+  engine.must("RENAME", "old", replaced);
+  engine.must("TS.MADD", "k", 1, 5, "k", 10, 0);
+  expect(engine.range("d")).toEqual([]);
+});
+
+test("a series whose payload names itself as source and destination can be renamed", () => {
+  const engine = new SeriesEngine();
+  for (const key of ["k", "d"]) engine.create(key);
+  engine.link("k", "d", "sum", 10);
+  const [source, destination] = ["k", "d"].map((key) => engine.dump(key).toString("latin1"));
+  // A text is the opcode 5, its length and its bytes. The source's key follows the flag that announces it.
+  const sourceField = "\x02\x01\x05\x01k";
+  const at = destination!.indexOf(sourceField);
+  expect(at).toBeGreaterThan(0);
+  const body = source!.slice(0, at) + sourceField + source!.slice(at + 2, -FOOTER_BYTES);
+  const linked = payload(Buffer.from(body.replace("\x05\x01d", "\x05\x01k"), "latin1"));
+  const [first, second] = [1, 2].map(() => {
+    engine.must("RESTORE", "k", 0, linked, "REPLACE");
+    engine.must("RENAME", "k", "other");
+    engine.must("TS.MADD", "other", 1, 5, "other", 10, 0);
+    expect(engine.range("other")).toHaveLength(2);
+    return engine.emptyBytes();
+  });
+  expect(second).toBe(first!);
+});
+
 test("mutated payloads neither trap nor leak", () =>
   seeded(({ seed }) => {
     const engine = new SeriesEngine();
