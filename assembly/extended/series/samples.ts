@@ -93,22 +93,16 @@ export class Samples extends Block {
     return result != null && result.time >= this.minTime() ? result : null;
   }
 
-  /** Returns the number of samples that have not expired. */
-  liveCount(): u64 {
-    const reader = Reader.shared();
-    const minTime = this.minTime();
-    let live = this.count;
-    for (let index: u32 = 0; index < this.length && this.chunk(index).firstTime < minTime; index++) {
+  /** Returns the number of samples at or after `time` that have not expired. Decodes at most one chunk. */
+  countFrom(time: u64): u64 {
+    const start = max(time, this.minTime());
+    let count: u64 = 0;
+    for (let index = this.indexOf(start); index < this.length; index++) {
       const chunk = this.chunk(index);
-      if (chunk.lastTime < minTime) {
-        live -= chunk.count;
-        continue;
-      }
-      reader.open(chunk);
-      for (let count = reader.read(); count > 0; count = reader.read())
-        for (let i: u32 = 0; i < count; i++) live -= u64(reader.sample(i).time < minTime);
+      if (chunk.firstTime >= start) count += chunk.count;
+      else if (chunk.lastTime >= start) count += countInChunk(chunk, start);
     }
-    return live;
+    return count;
   }
 
   /** Copies the list to a block that is large enough, and returns the copy. The references stay as they are. */
@@ -150,4 +144,13 @@ function found(sample: Sample): Sample {
   copy.time = sample.time;
   copy.value = sample.value;
   return copy;
+}
+
+function countInChunk(chunk: Chunk, from: u64): u32 {
+  const reader = Reader.shared();
+  let total: u32 = 0;
+  reader.open(chunk);
+  for (let count = reader.read(); count > 0; count = reader.read())
+    for (let i: u32 = 0; i < count; i++) total += u32(reader.sample(i).time >= from);
+  return total;
 }

@@ -23,6 +23,11 @@ export function seriesHead(entry: usize): void {
   store<u32>(STATE_RESULT_LENGTH, head.bytes);
 }
 
+/** Returns the number of samples at or after `time`. */
+export function seriesCountFrom(entry: usize, time: u64): f64 {
+  return <f64>recordOf<Series>(entry).samples.countFrom(time);
+}
+
 /** Returns a key that the series names as its source or a destination, by reference. Returns false after the last. */
 export function seriesLinkedKey(entry: usize, index: u32): bool {
   const series = recordOf<Series>(entry);

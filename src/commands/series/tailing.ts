@@ -1,7 +1,7 @@
 // TS.READ, which returns the samples from a time on, and can wait for them.
 import { LOOKUP_PEEK, LOOKUP_READ, TYPE_EXTENDED } from "../../../assembly/abi.ts";
 import type { Args } from "../../engine/args.ts";
-import { MAX_TIME, type Range, rowCountOf, type Steps } from "../../engine/series/model.ts";
+import { MAX_TIME, type Range } from "../../engine/series/model.ts";
 import { Reading } from "../../engine/series/reading.ts";
 import type { SeriesEntry, SeriesStore, View } from "../../engine/series/store.ts";
 import { ReplyError, WRONG_TYPE, wrongArgumentCount } from "../../resp/errors.ts";
@@ -101,23 +101,16 @@ function lastTimeOf(store: SeriesStore, entry: SeriesEntry): bigint | undefined 
 
 /** After its timeout, a client gets the samples that exist. */
 function conditionOf(store: SeriesStore, key: Uint8Array, range: Range, minCount: number) {
-  const run = <Result>(steps: (reading: Reading, view: View) => Steps<Result>): Result | undefined => {
-    const entry = store.find(key, LOOKUP_PEEK);
-    return entry && withView(store, entry, (reading, view) => finish(steps(reading, view)));
-  };
   const write = (reply: Reply): void => {
-    const bytes = run((reading, view) => writeRange(new Output(reading, reply.protocol), view, range));
-    if (bytes === undefined) reply.array(0);
-    else reply.raw(bytes);
+    const entry = store.find(key, LOOKUP_PEEK);
+    if (entry === undefined) return reply.array(0);
+    withView(store, entry, (reading, view) =>
+      reply.raw(finish(writeRange(new Output(reading, reply.protocol), view, range))),
+    );
   };
   const has = (): boolean => {
-    try {
-      const rows = run((reading, view) => reading.rows(view, rangeOf(range.from, minCount)));
-      return rows !== undefined && rowCountOf(rows) === minCount;
-    } catch (error) {
-      if (error instanceof ReplyError) return true; // `take` replies with the error
-      throw error;
-    }
+    const entry = store.find(key, LOOKUP_PEEK);
+    return entry !== undefined && store.countFrom(entry, range.from) >= minCount;
   };
   const take: WaitCondition["take"] = (_ctx, _key, reply) => write(reply);
   return { type: TYPE_EXTENDED + store.kind, has, take, timedOut: write } satisfies WaitCondition;

@@ -115,6 +115,11 @@ export class SeriesStore {
     return { key: texts.slice(4, keyEnd), labels: texts.slice(keyEnd) };
   }
 
+  /** Returns the number of samples at or after `time`. */
+  countFrom(entry: SeriesEntry, time: bigint): number {
+    return this.memory.wasm.seriesCountFrom(entry, time);
+  }
+
   /** @param withLatest true to include the open bucket of the rule that writes to the series */
   view(entry: SeriesEntry, withLatest: boolean): View {
     return orOutOfMemory(this.memory.wasm.seriesView(entry, withLatest ? 1 : 0)) as View;

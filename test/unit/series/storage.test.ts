@@ -54,6 +54,17 @@ test("retention frees whole chunks, and hides the expired samples of the first o
   expect(engine.dump("k").length).toBeLessThan(1000);
 });
 
+test("the count from a time on equals the length of the range", () => {
+  const engine = new SeriesEngine();
+  engine.create("k", "RETENTION 1500 CHUNK_SIZE 256");
+  expect(engine.store.countFrom(engine.entry("k"), 0n)).toBe(0);
+  engine.must("TS.MADD", ...samplesOf("k", 200));
+  for (let from = 0; from <= 2000; from += 5)
+    expect(engine.store.countFrom(engine.entry("k"), BigInt(from))).toBe(
+      engine.range("k", `${from} +`).length,
+    );
+});
+
 test("a huge number of empty buckets is refused, unless COUNT limits it", () => {
   const engine = new SeriesEngine();
   engine.create("k");

@@ -67,7 +67,7 @@ export function tsInfo(): i32 {
   const samples = series.samples;
   const isEmpty = samples.length == 0;
   replyMap(isDebug ? 16 : 14);
-  replyField("totalSamples", samples.liveCount());
+  replyField("totalSamples", samples.countFrom(0));
   replyField("memoryUsage", sizeOf(entry) + <u64>recordOf<SeriesValue>(entry).bytes(0));
   replyField("firstTimestamp", isEmpty ? 0 : samples.from(0, false)!.time);
   replyField("lastTimestamp", isEmpty ? 0 : samples.last().time);
