@@ -246,9 +246,12 @@ export class BlockedKeys implements Blocking {
   }
 
   /** CLIENT UNBLOCK calls this during a request, which keeps its database. */
-  #timeOut({ database, want }: BlockedClient, reply: Reply): void {
+  #timeOut({ client, database, request, want }: BlockedClient, reply: Reply): void {
     if (want.timedOut === undefined) return reply.nullArray();
-    const { memory } = this.parts;
+    const { acl, memory } = this.parts;
+    // This reply contains data, and the user may have lost access while it waited.
+    const refusal = client.user.isRestricted ? acl.refusal(client, client.lastCommand, request) : undefined;
+    if (refusal !== undefined) throw refusal;
     const selected = memory.database;
     memory.database = database;
     try {

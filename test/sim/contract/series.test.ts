@@ -129,6 +129,21 @@ scenario("TS.READ waits for enough samples, and returns what exists after its ti
   expect(await renamed).toBe("1, 1");
 });
 
+scenario(
+  "TS.READ returns no samples after its timeout if the user has lost access meanwhile",
+  async (sim) => {
+    const server = await startStandalone(sim, 1);
+    const reader = await connect(server);
+    await send(server, "ACL SETUSER ann on nopass ~* +@all");
+    await send(reader, "AUTH ann any");
+    const reply = send(reader, "TS.READ a - BLOCK 2000 5");
+    await untilInfo(sim, server, "clients", "blocked_clients", "1");
+    await send(server, "ACL SETUSER ann resetkeys");
+    await send(server, "TS.ADD a 1 1");
+    expect(await reply).toStartWith("-NOPERM");
+  },
+);
+
 scenario("series are joined and reduced by their times", async (sim) => {
   await check(await startStandalone(sim, 1), [
     ["TS.CREATE a LABELS site oslo", "OK"],
