@@ -95,6 +95,12 @@ export class NodeSeries implements TimeSeries {
   }
 
   run(client: Client, query: Query, reply: Reply): void {
+    // Between the steps, an invalidation would overtake the reply, and the client would cache outdated samples.
+    if (client.tracking !== undefined) return reply.raw(this.parts.jobs.runWhole(query));
+    this.#runInSteps(client, query, reply);
+  }
+
+  #runInSteps(client: Client, query: Query, reply: Reply): void {
     const { blockedClients, jobs } = this.parts;
     if (client.cannotBlock) return reply.raw(jobs.runWhole(query));
     replyWhenDone(blockedClients, connectionOf(client), reply, (done) =>
@@ -120,7 +126,7 @@ export class NodeSeries implements TimeSeries {
       const matching = findMatches(reading, commands.named(command)!, selection, { user, database });
       return writeLater(new Output(reading, reply.protocol), selection, matching);
     };
-    this.run(client, query, reply);
+    this.#runInSteps(client, query, reply);
   }
 
   serve(client: Client, words: readonly string[], reply: Reply): void {
