@@ -26,7 +26,7 @@ export interface Match extends Head {
 export function findMatches(reading: Reading, row: Row, selection: Selection, scope: Scope): Steps<Match[]> {
   const { store } = reading;
   const entries = store.match(selection.matchers, scope.slots);
-  const heads = entries.map((entry) => store.headOf(entry));
+  const heads = store.headsOf(entries);
   const isReadable = readableBy(row, scope);
   if (selection.kind === "keys") return listKeys(mayListKeys(scope) ? heads : heads.filter(isReadable));
   if (selection.kind === "labels") return listLabels(heads, selection.label, isReadable);

@@ -3,9 +3,21 @@ import { rowCountOf, type Rows, type Steps } from "../../engine/series/model.ts"
 import type { Reading } from "../../engine/series/reading.ts";
 import { GrowingBytes } from "../../resp/growing-bytes.ts";
 import { Reply } from "../../resp/reply.ts";
+import { fail } from "./words.ts";
+
+/** Above the text of the most rows that a request may collect. Only keys and labels can reach it. */
+const MAX_REPLY_BYTES = 512 * 2 ** 20;
+
+class LimitedBytes extends GrowingBytes {
+  override reserve(length: number): void {
+    if (this.end + length > MAX_REPLY_BYTES)
+      fail(`the reply exceeds ${MAX_REPLY_BYTES >> 20} MiB: use a narrower filter or fewer labels`);
+    super.reserve(length);
+  }
+}
 
 export class Output {
-  readonly #arena = new GrowingBytes(256);
+  readonly #arena = new LimitedBytes(256);
   readonly reply = new Reply(this.#arena);
 
   constructor(

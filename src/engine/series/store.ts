@@ -11,6 +11,13 @@ import { type Bytes, Scratch } from "../scratch.ts";
 import { AGGREGATORS, DUPLICATE_POLICIES, type Matcher, type Rule, type SeriesSettings } from "./model.ts";
 import { encodeLabels, encodeMatcher, encodeText, endOfText } from "./texts.ts";
 
+/** The keys and labels that one request may copy. GROUPBY joins keys, and Node.js has no string of 512 MiB. */
+const MAX_HEAD_BYTES = 500 * 2 ** 20;
+
+const HEADS_TOO_LARGE = new ReplyError(
+  `ERR TSDB: the keys and labels of the matching series exceed ${MAX_HEAD_BYTES >> 20} MiB: use a narrower filter`,
+);
+
 /** The address of a series. It is valid until the keyspace changes. */
 export type SeriesEntry = number & { readonly entry: unique symbol };
 
@@ -108,11 +115,17 @@ export class SeriesStore {
     return entries as SeriesEntry[];
   }
 
-  headOf(entry: SeriesEntry): Head {
-    this.memory.wasm.seriesHead(entry);
-    const texts = this.#resultText();
-    const keyEnd = endOfText(texts, 0);
-    return { key: texts.slice(4, keyEnd), labels: texts.slice(keyEnd) };
+  /** Throws a ReplyError if the heads are too large. */
+  headsOf(entries: readonly SeriesEntry[]): Head[] {
+    const { memory } = this;
+    let bytes = 0;
+    return entries.map((entry) => {
+      memory.wasm.seriesHead(entry);
+      if ((bytes += memory.result().length) > MAX_HEAD_BYTES) throw HEADS_TOO_LARGE;
+      const texts = this.#resultText();
+      const keyEnd = endOfText(texts, 0);
+      return { key: texts.slice(4, keyEnd), labels: texts.slice(keyEnd) };
+    });
   }
 
   /** Returns the number of samples at or after `time`. */

@@ -52,7 +52,10 @@ export class SeriesEngine extends BloomEngine {
 
   matching(...filters: string[]): string[] {
     const entries = this.store.match(parseSelection("ts.queryindex", filters).matchers);
-    return entries.map((entry) => this.store.headOf(entry).key).toSorted();
+    return this.store
+      .headsOf(entries)
+      .map(({ key }) => key)
+      .toSorted();
   }
 
   digest(key: string): unknown {

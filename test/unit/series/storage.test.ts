@@ -2,7 +2,7 @@
 // invariant.
 import "../../support/debug-engine.ts";
 import { expect, test } from "bun:test";
-import { finish } from "../../../src/commands/series/output.ts";
+import { finish, Output } from "../../../src/commands/series/output.ts";
 import { parseRange } from "../../../src/commands/series/range.ts";
 import { Words } from "../../../src/commands/series/words.ts";
 import type { Checks } from "../../../src/engine/checked.ts";
@@ -75,6 +75,14 @@ test("a huge number of empty buckets is refused, unless COUNT limits it", () => 
     [2 ** 50 - 1, 0],
     [2 ** 50, 2],
   ]);
+});
+
+test("keys, labels and replies that would exceed the limits of the runtime are refused", () => {
+  const engine = new SeriesEngine();
+  engine.create("k", `LABELS a ${"x".repeat(2 ** 20)}`);
+  expect(() => engine.store.headsOf(Array(500).fill(engine.entry("k")))).toThrow("exceed 500 MiB");
+  const { reply } = new Output(new Reading(engine.store), 2);
+  expect(() => reply.raw(new Uint8Array(2 ** 29 + 1))).toThrow("the reply exceeds 512 MiB");
 });
 
 test("a reverse range with COUNT neither keeps nor counts the earlier rows of its chunk", () => {
