@@ -22,7 +22,7 @@ import type { Handler } from "../row.ts";
 import { parseSettings, wordsOfSettings } from "./options.ts";
 import { parseBuckets } from "./range.ts";
 import { requestOf, seriesAt } from "./reads.ts";
-import { fail, type Words } from "./words.ts";
+import { fail, Words } from "./words.ts";
 
 const propagate = (ctx: Context, requests: readonly (readonly string[])[]): void =>
   ctx.propagateEncoded(requests.map((words) => encodeRequest(words.map(bytesOf))));
@@ -39,7 +39,14 @@ export const destinationKeyOf = (key: string, { aggregator, bucketMs, alignmentM
 
 export function create(ctx: Context, args: Args, reply: Reply): void {
   const { defaults, store } = ctx.server.series;
-  const words = requestOf(args, "ts.create");
+  // The propagated form names every setting, so it can exceed the size limit of a client's request.
+  const words =
+    ctx.client.kind === "master"
+      ? new Words(
+          "ts.create",
+          Array.from({ length: args.count - 1 }, (_, i) => args.latin1(i + 1)),
+        )
+      : requestOf(args, "ts.create");
   const key = words.texts[0]!;
   const settings = { ...defaults, ...parseSettings(words, 1) };
   if (ctx.keys.has(args.at(1))) fail("key already exists");

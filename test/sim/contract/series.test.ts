@@ -84,6 +84,14 @@ scenario(
   },
 );
 
+scenario("a restart keeps a series that the largest request has created", async (sim) => {
+  const server = await startStandalone(sim, 1, { appendonly: "yes", "auto-aof-rewrite-percentage": 0 });
+  await server.must("TS.CREATE", "k", "LABELS", "a", "x".repeat(64 * 2 ** 20 - "kLABELSa".length));
+  await server.must("WAITAOF", 1, 0, 0);
+  await killAndRestart(sim, server);
+  expect(await server.must("EXISTS", "k")).toBe(1);
+});
+
 scenario("a write to a source notifies and unwatches its destination", async (sim) => {
   const server = await startStandalone(sim, 1, { "notify-keyspace-events": "Ed" });
   const [listener, watcher] = [await connect(server), await connect(server)];
