@@ -26,6 +26,8 @@ export class Reading {
   readonly #views: View[] = [];
   #query: { readonly range: Range; readonly address: number } | undefined;
   #bytesLeft = MAX_ROW_BYTES;
+  /** The rows that ranges with EMPTY have produced, whether kept or not. The data does not bound their number. */
+  #filledBytes = 0;
 
   constructor(readonly store: SeriesStore) {}
 
@@ -64,6 +66,8 @@ export class Reading {
       for (let isDone = false; !isDone;) {
         isDone = memory.wasm.seriesStep(query) !== 0;
         const { ptr, length } = memory.result();
+        if (range.aggregation?.fillsEmpty === true && (this.#filledBytes += length) > MAX_ROW_BYTES)
+          throw TOO_MANY_ROWS;
         append(rows, memory.bytes.subarray(ptr + Math.max(0, length - wantedBytes), ptr + length));
         this.charge(Math.min(length, wantedBytes));
         // Only the last rows of a tail are wanted. Dropping the others in batches keeps the cost linear.

@@ -71,6 +71,10 @@ test("a huge number of empty buckets is refused, unless COUNT limits it", () => 
   engine.must("TS.MADD", "k", 0, 1, "k", 2 ** 50, 2);
   const options = `- + AGGREGATION ${Array(16).fill("count").join()} 1 EMPTY`;
   expect(() => engine.range("k", options)).toThrow("the result exceeds 128 MiB");
+  // With a filter, a reverse range does not know where its last buckets are.
+  expect(() => engine.range("k", `${options} COUNT 1 FILTER_BY_VALUE 0 5`, "ts.revrange")).toThrow(
+    "the result exceeds 128 MiB",
+  );
   expect(engine.range("k", "- + AGGREGATION sum 1 EMPTY COUNT 2", "ts.revrange")).toEqual([
     [2 ** 50 - 1, 0],
     [2 ** 50, 2],
