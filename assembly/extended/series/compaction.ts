@@ -34,7 +34,7 @@ export function applyRules(source: Series, change: Change, from: u64, to: u64): 
       if (!removeRule(source, cell)) return false;
       continue;
     }
-    if (!Journal.saveIn(rule, 0, Rule.stateBytes())) return false;
+    if (!Journal.saveOnce(rule, Rule.stateBytes())) return false;
     const samples = source.samples;
     if (change == Change.Appended) {
       if (!append(samples, rule, destination, from)) return false;

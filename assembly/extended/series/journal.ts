@@ -11,6 +11,8 @@ import { Block } from "./block";
 
 /** Each item: | former bytes | address u32 | length u32 | */
 const SAVED = Scratch.at(memory.data(2048, 8), 2048);
+/** The blocks that `saveOnce` has saved. */
+const SAVED_BLOCKS = Scratch.at(memory.data(128, 8), 128);
 /** The blocks to free if the command fails. A block that is already freed leaves a 0. */
 const CREATED = Scratch.at(memory.data(128, 8), 128);
 /** The blocks to release if the command succeeds. */
@@ -31,8 +33,7 @@ export abstract class Journal {
 
   /** Returns true if this command has created the block. Changes to such a block need no undoing. */
   static isNew(block: Block): bool {
-    const index = block.journalIndex;
-    return index < CREATED.length && load<usize>(CREATED.start + index) == block.address();
+    return isListed(block, CREATED);
   }
 
   /** Call before changing these bytes of a record. */
@@ -48,6 +49,13 @@ export abstract class Journal {
   /** Call before changing the bytes at `offset` of a block. */
   static saveIn(block: Block, offset: usize, length: u32): bool {
     return Journal.isNew(block) || Journal.save(block.address() + offset, length);
+  }
+
+  /** Like `saveIn` for the first bytes, but saves them only once per command. A block must always get the same `length`. */
+  static saveOnce(block: Block, length: u32): bool {
+    if (Journal.isNew(block) || isListed(block, SAVED_BLOCKS)) return true;
+    block.journalIndex = SAVED_BLOCKS.length;
+    return Journal.save(block.address(), length) && SAVED_BLOCKS.push(<u32>block.address());
   }
 
   /** Call instead of `release`. A new block is freed at once, so a long command does not collect them. */
@@ -71,11 +79,17 @@ export abstract class Journal {
     for (let at = dropped.start; at < dropped.end(); at += sizeof<usize>())
       if (load<usize>(at) != 0) load<Block>(at).release();
     SAVED.clear();
+    SAVED_BLOCKS.clear();
     CREATED.clear();
     RETIRED.clear();
     EVENTS.clear();
     return isDone;
   }
+}
+
+function isListed(block: Block, list: Scratch): bool {
+  const index = block.journalIndex;
+  return index < list.length && load<usize>(list.start + index) == block.address();
 }
 
 function restoreSaved(): void {

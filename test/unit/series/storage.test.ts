@@ -103,6 +103,19 @@ test("a reverse range with COUNT neither keeps nor counts the earlier rows of it
   expect(rows.bytes.buffer.byteLength).toBeLessThan(1000);
 });
 
+test("the undo log of TS.MADD does not grow with samples times rules", () => {
+  const engine = new SeriesEngine();
+  engine.create("k");
+  for (let i = 0; i < 100; i++) {
+    engine.create(`d${i}`);
+    engine.link("k", `d${i}`, "sum", 1_000_000);
+  }
+  const before = engine.memory.bytes.length;
+  engine.must("TS.MADD", ...samplesOf("k", 3000));
+  // A copy of each rule for each sample would take 80 MB.
+  expect(engine.memory.bytes.length - before).toBeLessThan(16 * 2 ** 20);
+});
+
 test("a payload keeps its rule only under its own key", () => {
   const engine = new SeriesEngine();
   for (const key of ["k", "d"]) engine.create(key);
