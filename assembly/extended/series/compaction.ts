@@ -1,11 +1,12 @@
 // Applies the rules of a series after its samples have changed. A rule keeps the summary of its open bucket, and
 // writes the bucket's value to the destination when a later bucket opens. A change before the last sample computes
-// the affected buckets again, from the samples that have not expired.
+// the affected buckets again, unless some of their samples may have expired (correction.ts).
 //
 // A function that returns false has run out of memory (journal.ts).
 import { EVENT_MODIFIED, EVENT_TS_ADD_DEST } from "../../abi";
 import { recordOf } from "../../kinds/extended";
 import { SAMPLE_BYTES, Sample } from "./chunk";
+import { Correction } from "./correction";
 import { putSample, removeSamples } from "./edit";
 import { Journal } from "./journal";
 import { destinationOf, removeRule, sourceOf } from "./links";
@@ -25,8 +26,17 @@ export const enum Change {
   Other,
 }
 
-/** Also removes the rules that have ended. */
-export function applyRules(source: Series, change: Change, from: u64, to: u64): bool {
+/**
+ * Also removes the rules that have ended.
+ * @param correction describes the change, if that is one sample at or before the last time
+ */
+export function applyRules(
+  source: Series,
+  change: Change,
+  from: u64,
+  to: u64,
+  correction: Correction | null = null,
+): bool {
   for (let cell = source.rulesCell(); load<usize>(cell) != 0;) {
     const rule = load<Rule>(cell);
     const destination = destinationOf(source, rule, true);
@@ -41,6 +51,12 @@ export function applyRules(source: Series, change: Change, from: u64, to: u64): 
     } else if (change == Change.LastReplaced && canReplaceLast(samples, rule)) {
       copySummary(rule.summary(), rule.beforeLast());
       addToOpenBucket(rule, samples.last());
+    } else if (
+      correction != null &&
+      rule.start != NO_BUCKET &&
+      rule.buckets().startOf(from) < samples.minTime()
+    ) {
+      if (!correct(samples, rule, destination, from, correction)) return false;
     } else if (!refresh(samples, rule, destination, from, to)) {
       return false;
     }
@@ -86,6 +102,20 @@ function canReplaceLast(samples: Samples, rule: Rule): bool {
   return rule.isComplete && rule.start >= samples.minTime() && rule.aggregator != Aggregator.Twa;
 }
 
+function correct(samples: Samples, rule: Rule, destination: usize, time: u64, correction: Correction): bool {
+  const start = rule.buckets().startOf(time);
+  if (start == rule.start) {
+    rule.isComplete = false;
+    correction.applyToSummary(rule.summary(), time, time == samples.last().time);
+    return true;
+  }
+  const series = recordOf<Series>(destination);
+  const known = series.samples.from(start, false);
+  if (known == null || known.time != start) return refresh(samples, rule, destination, time, time);
+  const value = correction.applyToValue(rule.aggregator, known.value);
+  return putSample(series, start, value) && Journal.notify(EVENT_TS_ADD_DEST, destination);
+}
+
 function addToOpenBucket(rule: Rule, sample: Sample): void {
   copySummary(rule.beforeLast(), rule.summary());
   rule.summary().add(sample.time, sample.value, rule.aggregator == Aggregator.Twa);
@@ -111,7 +141,8 @@ function refresh(samples: Samples, rule: Rule, destination: usize, from: u64, to
   if (last != first && !recompute(samples, rule, destination, last)) return false;
   if (rule.aggregator != Aggregator.Twa) return true;
   const before = samples.numberBefore(first);
-  if (before != null && !recompute(samples, rule, destination, buckets.startOf(before.time))) return false;
+  const isIntact = before != null && buckets.startOf(before.time) >= samples.minTime();
+  if (isIntact && !recompute(samples, rule, destination, buckets.startOf(before!.time))) return false;
   const after = samples.from(buckets.endOf(last), true);
   return recompute(samples, rule, destination, after == null ? open : buckets.startOf(after.time));
 }

@@ -246,3 +246,28 @@ test.each<Argument[]>([
   expect(allowed).toBeGreaterThan(0);
   expect([state(), engine.emptyBytes()]).toEqual([after, emptyBytes]);
 });
+
+test.each([
+  ["sum", 1003, 1101],
+  ["count", 101, 101],
+  ["max", 10, 100],
+  ["avg", 10, 1101 / 101],
+] as const)(
+  "a late sample does not drop the expired samples from the %s of its bucket",
+  (aggregator, closed, open) => {
+    const engine = new SeriesEngine();
+    engine.create("k", "RETENTION 50 CHUNK_SIZE 48");
+    engine.create("d");
+    engine.link("k", "d", aggregator, 1000);
+    const tens = (from: number): Argument[] =>
+      Array.from({ length: 100 }, (_, i) => ["k", from + 10 * i, 10]).flat();
+    engine.must("TS.MADD", ...tens(0), "k", 1000, 10, "k", 995, 3);
+    engine.must("TS.MADD", ...tens(1000), "k", 1985, 11);
+    engine.must("RESTORE", "k", 0, engine.dump("k"), "REPLACE");
+    engine.must("TS.MADD", "k", 1990, 100);
+    expect(engine.range("d", "- + LATEST")).toEqual([
+      [0, closed],
+      [1000, open],
+    ]);
+  },
+);

@@ -22,6 +22,7 @@ import { RECORD_HEAD, Record } from "../../../wire/record";
 import { refuse } from "../../../wire/refusal";
 import { MAX_LINE_BYTES, Reply, replyArray, replyError, replyInteger } from "../../../wire/reply";
 import { Change, applyRules } from "../compaction";
+import { Correction } from "../correction";
 import { putSample, removeSamples } from "../edit";
 import { Journal } from "../journal";
 import { destinationOf, hasCrossSlotRule, sourceOf } from "../links";
@@ -167,6 +168,7 @@ function add(entry: usize, given: Policy, event: u32): Outcome {
   if (time < series.samples.minTime()) return Outcome.Expired;
   let value = PARSED.value;
   let change = Change.Appended;
+  let correction: Correction | null = null;
   let from = last == null ? NO_BUCKET : last.time;
   if (last != null && policy == Policy.Last && isIgnored(series, last.time, last.value)) {
     PARSED.time = last.time;
@@ -178,10 +180,11 @@ function add(entry: usize, given: Policy, event: u32): Outcome {
       if (!canMerge(policy, old.value, value)) return Outcome.Duplicate;
       value = merged(policy, old.value, value);
     }
+    correction = Correction.of(old.time != time, old.value, value);
     change = time == last.time ? Change.LastReplaced : Change.Other;
     from = time;
   }
-  const isStored = putSample(series, time, value) && applyRules(series, change, from, time);
+  const isStored = putSample(series, time, value) && applyRules(series, change, from, time, correction);
   return isStored && Journal.notify(event, entry) ? Outcome.Stored : Outcome.OutOfMemory;
 }
 
