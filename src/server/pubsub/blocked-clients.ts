@@ -10,6 +10,12 @@ import type { Logs } from "../connections/logs.ts";
 import type { Pushes } from "./pushes.ts";
 import type { Stats } from "../base/stats.ts";
 
+/**
+ * Writes a reply, or throws a ReplyError. A reply that is encoded already bypasses the reply arena, which saves two
+ * copies of a large one.
+ */
+export type LateReply = ((reply: Reply) => void) | Uint8Array;
+
 interface BlockHandlers {
   readonly on?: BlockedOn;
   /** The key time at which the timeout ends, even if less real time has passed. */
@@ -71,14 +77,9 @@ export class BlockedClients {
 
   /**
    * Unblocks a client with a reply, and returns the size of the reply.
-   * @param write may throw a ReplyError, which becomes the reply
    * @param resume called asynchronously; by default it runs the client's later requests
    */
-  unblockWithReply(
-    client: ClientConnection,
-    write: (reply: Reply) => void,
-    resume = () => client.resume(),
-  ): number {
+  unblockWithReply(client: ClientConnection, write: LateReply, resume = () => client.resume()): number {
     if (!this.has(client)) return 0;
     const replyBytes = this.#reply(client, write);
     soon(resume);
@@ -94,22 +95,18 @@ export class BlockedClients {
     return replyBytes;
   }
 
-  #reply(client: ClientConnection, write: (reply: Reply) => void): number {
+  #reply(client: ClientConnection, write: LateReply): number {
     const entry = this.#remove(client);
     if (entry === undefined) return 0;
-    const { replies, pushes } = this.parts;
-    const from = replies.length;
-    this.#write(client, write, from);
-    const bytes = replies.bytes.slice(replies.start + from, replies.end);
-    replies.truncate(from);
-    if (!entry.isReplySuppressed) pushes.send(client, bytes);
+    const bytes = typeof write === "function" ? this.#encode(client, write) : write;
+    if (!entry.isReplySuppressed) this.parts.pushes.send(client, bytes);
     this.slotStats.answered(client, entry.isReplySuppressed ? 0 : bytes.length);
     client.unblock();
     return bytes.length;
   }
 
   /** Like `unblockWithReply`, for a request that has written meanwhile. The client's next WAIT covers those writes. */
-  unblockAfterWrite(client: ClientConnection, write: (reply: Reply) => void): number {
+  unblockAfterWrite(client: ClientConnection, write: LateReply): number {
     return this.unblockWithReply(client, write, () => {
       client.recordLogOffsets(this.parts.logs);
       client.resume();
@@ -156,8 +153,9 @@ export class BlockedClients {
     return entry;
   }
 
-  #write(client: ClientConnection, write: (reply: Reply) => void, from: number): void {
+  #encode(client: ClientConnection, write: (reply: Reply) => void): Uint8Array {
     const { reply, replies, stats } = this.parts;
+    const from = replies.length;
     const { protocol } = reply; // restored for a request that may be running
     reply.protocol = client.protocol;
     try {
@@ -169,6 +167,9 @@ export class BlockedClients {
       stats.recordFailure(client.lastCommand, error.message);
     }
     reply.protocol = protocol;
+    const bytes = replies.bytes.slice(replies.start + from, replies.end);
+    replies.truncate(from);
+    return bytes;
   }
 }
 

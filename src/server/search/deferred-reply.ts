@@ -1,7 +1,7 @@
 // Blocks a client until a callback has the reply to its request.
 import type { Reply } from "../../resp/reply.ts";
 import type { ClientConnection } from "../connections/client.ts";
-import type { BlockedClients } from "../pubsub/blocked-clients.ts";
+import type { BlockedClients, LateReply } from "../pubsub/blocked-clients.ts";
 
 /** Writes a reply, or throws a ReplyError. */
 export type Write = (reply: Reply) => void;
@@ -19,7 +19,7 @@ export function deferReply(
   timeoutMs: number,
   timedOut: Write | undefined,
   ended?: () => void,
-): (write: Write) => void {
+): (write: LateReply) => void {
   let isWaiting = true;
   blockedClients.block(client, timeoutMs, {
     ...(timedOut && { timedOut }),
@@ -41,11 +41,12 @@ export function replyWhenDone(
   blockedClients: BlockedClients,
   client: ClientConnection,
   reply: Reply,
-  start: (done: (write: Write) => void) => (() => void) | void,
+  start: (done: (write: LateReply) => void) => (() => void) | void,
 ): void {
-  let immediate: Write | undefined;
-  let done = (write: Write): void => void (immediate = write);
+  let immediate: LateReply | undefined;
+  let done = (write: LateReply): void => void (immediate = write);
   const ended = start((write) => done(write));
-  if (immediate !== undefined) return immediate(reply);
+  if (immediate !== undefined)
+    return typeof immediate === "function" ? immediate(reply) : reply.raw(immediate);
   done = deferReply(blockedClients, client, 0, undefined, ended ?? undefined);
 }

@@ -21,9 +21,9 @@ import { servesAllSlots } from "../../search/cluster/shard-slots.ts";
 import type { Peers } from "../catalogs/peers.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import { connectionOf } from "../connections/client.ts";
-import type { BlockedClients } from "../pubsub/blocked-clients.ts";
+import type { BlockedClients, LateReply } from "../pubsub/blocked-clients.ts";
 import { nameOf } from "../search/cluster/access.ts";
-import { replyWhenDone, type Write } from "../search/deferred-reply.ts";
+import { replyWhenDone } from "../search/deferred-reply.ts";
 import { Collection } from "./coordinator.ts";
 import type { Jobs } from "./jobs.ts";
 import type { SeriesRequest } from "./messages.ts";
@@ -52,12 +52,12 @@ interface SeriesParts {
   readonly users: Users;
 }
 
-const writerOf =
-  (result: Uint8Array | ReplyError): Write =>
-  (reply) => {
-    if (result instanceof ReplyError) throw result;
-    reply.raw(result);
+function replyOf(result: Uint8Array | ReplyError): LateReply {
+  if (!(result instanceof ReplyError)) return result;
+  return () => {
+    throw result;
   };
+}
 
 export class NodeSeries implements TimeSeries {
   constructor(private readonly parts: SeriesParts) {}
@@ -104,7 +104,7 @@ export class NodeSeries implements TimeSeries {
     const { blockedClients, jobs } = this.parts;
     if (client.cannotBlock) return reply.raw(jobs.runWhole(query));
     replyWhenDone(blockedClients, connectionOf(client), reply, (done) =>
-      jobs.start(query, (result) => done(writerOf(result))),
+      jobs.start(query, (result) => done(replyOf(result))),
     );
   }
 
@@ -149,9 +149,9 @@ export class NodeSeries implements TimeSeries {
     replyWhenDone(blockedClients, connectionOf(client), reply, (done) => {
       let abandon = (): void => collection.stop();
       const collection = new Collection({ peers, state: cluster.state }, request, width, (matches) => {
-        if (matches instanceof ReplyError) return done(writerOf(matches));
+        if (matches instanceof ReplyError) return done(replyOf(matches));
         const query: Query = (reading) => writeMatches(new Output(reading, protocol), selection, matches);
-        abandon = jobs.start(query, (result) => done(writerOf(result)));
+        abandon = jobs.start(query, (result) => done(replyOf(result)));
       });
       collection.beginRound();
       return () => abandon();
