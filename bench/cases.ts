@@ -143,7 +143,6 @@ export const CASES: Readonly<Record<string, Case>> = {
     seconds: 50,
     topic: "bytes per time series sample, TS.ADD against XADD, and large queries",
     needs: ["redis-server"],
-    rounds: 5,
   },
   search: {
     run: search,

@@ -1,10 +1,9 @@
 // The CPU time of queries on one long series and on many short ones, and the waits of another client meanwhile.
 import type { Scope } from "../../test/support/cleanup.ts";
+import type { Client } from "../../test/support/client.ts";
 import { Random } from "../../test/support/random.ts";
 import type { Argument } from "../../test/support/resp.ts";
 import { encode, feed, numbered } from "../feed.ts";
-import { Replay } from "../generator/replay.ts";
-import type { Track } from "../generator/tracks.ts";
 import { withScope } from "../load.ts";
 import { PacedProber, type PacedWaits } from "../paced-probe.ts";
 import { type BenchedServer, untilIdle } from "../peers/rounds.ts";
@@ -59,25 +58,22 @@ function queriesOf({ longSamples, rawSamples, shortSeries }: Sizes): Query[] {
   ];
 }
 
-/** Sends one TS.MADD repeatedly with later times, because encoding every sample would take longer than storing it. */
-async function createLongSeries(scope: Scope, { port, admins }: BenchedServer, count: number): Promise<void> {
+/** Repeats one TS.MADD with later times, because encoding every sample would take longer than storing it. */
+async function createLongSeries(client: Client, count: number): Promise<void> {
   const request = encode(additionOf(LONG_KEY, decimalGauge(PERIOD)));
   // All times of one period have the same leading digits.
-  let leading = START_MS / (PERIOD * INTERVAL_MS);
-  const times = request.toString("latin1").matchAll(new RegExp(`(?<=\n)${leading}`, "g"));
-  const offsets = Array.from(times, ({ index }) => index);
-  const track: Track = {
-    commandsPerRequest: 1,
-    send(sockets, connection) {
-      for (const [i, digit] of Buffer.from(String(leading++)).entries())
-        for (const offset of offsets) request[offset + i] = digit;
-      sockets.write(connection, request);
-      return 1;
-    },
-  };
-  await admins[0]!.ok("TS.CREATE", LONG_KEY);
-  new Replay(scope, port, [track]).saturate(count / PERIOD, 1);
-  const info = (await admins[0]!.must("TS.INFO", LONG_KEY)) as unknown[];
+  const firstPrefix = START_MS / (PERIOD * INTERVAL_MS);
+  const prefixes = request.toString("latin1").matchAll(new RegExp(`(?<=\n)${firstPrefix}`, "g"));
+  const offsets = Array.from(prefixes, ({ index }) => index);
+  await client.ok("TS.CREATE", LONG_KEY);
+  for (let period = 0; period < count / PERIOD; period++) {
+    for (const [i, digit] of Buffer.from(String(firstPrefix + period)).entries())
+      for (const offset of offsets) request[offset + i] = digit;
+    client.write(encode(["CLIENT", "REPLY", "SKIP"]));
+    client.write(request);
+    await client.must("PING");
+  }
+  const info = (await client.must("TS.INFO", LONG_KEY)) as unknown[];
   const total = info[info.indexOf("totalSamples") + 1];
   if (total !== count) throw new Error(`the long series has ${String(total)} samples`);
 }
@@ -169,7 +165,7 @@ export function measureQueries(options: Options): Promise<Findings> {
   return withScope(async (scope) => {
     const sizes = options.isQuick ? QUICK : FULL;
     const server = await deployOurs(scope);
-    await createLongSeries(scope, server, sizes.longSamples);
+    await createLongSeries(server.admins[0]!, sizes.longSamples);
     await createShortSeries(server, sizes.shortSeries);
     await untilIdle(server);
     const ranges = await withScope((inner) => measureRanges(inner, server, sizes, options));

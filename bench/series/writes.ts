@@ -16,9 +16,10 @@ const KEYS = 10_000;
 /** The values that each key gets before they repeat. */
 const VALUES_PER_KEY = 20;
 const WITH_RULE = `${OURS} with a rule`;
+/** Runs have a fixed size, so that the warm-up sends enough requests to compile the code on a busy machine too. */
 const DEPTHS = [
-  { name: "pipeline 16", pipeline: 16 },
-  { name: "no pipeline", pipeline: 1 },
+  { name: "pipeline 16", pipeline: 16, requests: 64_000 },
+  { name: "no pipeline", pipeline: 1, requests: 10_000 },
 ];
 
 /** Sends a value to each key in turn, as a metrics collector does. */
@@ -54,7 +55,7 @@ export function measureWrites(options: Options): Promise<Findings> {
     const driver = inTurn((key, value) => ["XADD", `{${key}}:plain`, "*", "value", value]);
     const rows: string[][] = [];
     const figures: Record<string, number> = {};
-    for (const { name, pipeline } of DEPTHS) {
+    for (const { name, pipeline, requests } of DEPTHS) {
       const counters = { rdb_changes_since_last_save: 1 };
       const traffic = workload({
         name,
@@ -62,8 +63,9 @@ export function measureWrites(options: Options): Promise<Findings> {
         driver,
         counters,
         pipeline,
-        runMs: 100,
-        warmUps: 2,
+        requests,
+        runMs: undefined,
+        warmUps: 4,
       });
       const samples = await withScope((inner) =>
         measureWorkload(inner, [...subjects, ...peers], traffic, KEYS, options),
