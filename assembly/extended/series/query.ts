@@ -12,8 +12,8 @@ import { BATCH_SAMPLES, READER_BYTES, Reader } from "./reader";
 import { MAX_TIME, Samples } from "./samples";
 import { Aggregator, Buckets, Summary } from "./summary";
 
-/** A step decodes about this many samples, in about 0.1 ms. */
-const STEP_SAMPLES: i32 = 16384;
+/** A step decodes about this many samples, in about 0.05 ms. The host runs several steps between two clock readings. */
+const STEP_SAMPLES: i32 = 4096;
 const ROWS_BYTES: u32 = 8192;
 const MAX_ROW_BYTES: u32 = 8 + 16 * 8;
 const NO_TIME: u64 = u64.MAX_VALUE;
