@@ -9,7 +9,7 @@ import { installedProducts, OURS } from "../peers/products.ts";
 import { type BenchedServer, measureWorkload } from "../peers/rounds.ts";
 import { singleNode } from "../peers/topologies.ts";
 import { workload } from "../peers/workloads.ts";
-import { type Findings, median, type Options, pairedRatio, times } from "../report.ts";
+import { type Findings, median, type Options, times } from "../report.ts";
 import { decimalGauge } from "./samples.ts";
 
 const KEYS = 10_000;
@@ -75,7 +75,7 @@ export function measureWrites(options: Options): Promise<Findings> {
       const best = peers.toSorted((a, b) => median(usOf(a)) - median(usOf(b)))[0]!;
       for (const subject of subjects) {
         const load = `${subject.name.replace(OURS, "TS.ADD")}, ${name}`;
-        const ratio = pairedRatio(usOf(best), usOf(subject));
+        const ratio = median(usOf(best)) / median(usOf(subject));
         rows.push([
           load,
           median(usOf(subject)).toFixed(2),
