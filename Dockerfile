@@ -1,5 +1,5 @@
 # The slotmesh image: `docker build -t slotmesh .`. See docs/operators/deploy.md.
-FROM oven/bun:1.4.5 AS build
+FROM oven/bun:1.5.0 AS build
 WORKDIR /slotmesh
 COPY . .
 RUN mkdir /out && bun run build:exe /out/slotmesh

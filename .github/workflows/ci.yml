@@ -56,7 +56,7 @@ jobs:
       - uses: actions/setup-node@v6
         with:
           node-version: 26
-      - run: npx -y bun@1.4.5 run audit
+      - run: npx -y bun@1.5.0 run audit
 
   pack:
     runs-on: ubuntu-24.04

@@ -32,7 +32,7 @@ jobs:
         run: |
           tags=$(gh api --paginate "repos/$GITHUB_REPOSITORY/tags" --jq '.[].name')
           test "$GITHUB_REF_NAME" = "$(grep -E '^v[0-9.]+$' <<<"$tags" | sort --version-sort | tail -n 1)"
-      - run: npx -y bun@1.4.5 run release --repository "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY.git"
+      - run: npx -y bun@1.5.0 run release --repository "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY.git"
       - uses: actions/upload-artifact@v6
         with:
           name: release

@@ -49,4 +49,4 @@ jobs:
       - env:
           SOAK: ${{ matrix.soak }}
           MINUTES: ${{ matrix.minutes }}
-        run: npx -y bun@1.4.5 run soak "$SOAK" --minutes "$MINUTES"
+        run: npx -y bun@1.5.0 run soak "$SOAK" --minutes "$MINUTES"

@@ -7,7 +7,7 @@
 // The allocator's state is a zeroed block of 140 bytes:
 //   0 start, 4 end of the unused range of the most recent chunk | 8 + 4 * size class: head of a free list
 // A free block's first word points to the next free block.
-import { free, luaD_throw, malloc, memcpy, realloc } from "./interpreter";
+import { free, luaD_throw, malloc, realloc } from "./interpreter";
 import { ALLOCATOR, GLOBAL, USED_BYTES } from "./layout";
 
 /** Maximum size in bytes of a block that uses the free lists. Size classes are 16 bytes apart. */
@@ -40,7 +40,7 @@ export function reallocate(state: usize, block: usize, size: usize, wanted: usiz
   const fresh = inline.always(allocate(state, wanted));
   if (block == 0) return fresh;
   if (fresh == 0) return wanted <= size ? block : 0; // Lua assumes that shrinking never fails
-  memcpy(fresh, block, min(size, wanted));
+  memory.copy(fresh, block, min(size, wanted));
   release(state, block, size);
   return fresh;
 }

@@ -13,7 +13,6 @@ export declare function str_byte(L: usize): i32;
 export declare function str_find(L: usize): i32;
 export declare function str_match(L: usize): i32;
 export declare function str_sub(L: usize): i32;
-export declare function memcpy(to: usize, from: usize, length: usize): usize;
 export declare function sprintf(output: usize, format: usize, args: usize): void;
 export declare function malloc(size: usize): usize;
 export declare function free(block: usize): void;

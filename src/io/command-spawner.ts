@@ -60,7 +60,7 @@ const directSpawner =
 
 /** Resolves to a function that runs one command. The process must exit explicitly afterwards. */
 export async function createSpawner(): Promise<Spawner> {
-  if (process.platform === "win32") return directSpawner((await import("cross-spawn")).default);
+  if (process.platform === "win32") return directSpawner((await import("cross-spawn")).spawn);
   if (process.platform !== "linux") return directSpawner();
   try {
     const worker = new Worker(WORKER, { eval: true, env: {}, execArgv: [] }); // without the user's preloads

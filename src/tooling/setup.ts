@@ -21,7 +21,7 @@ const debug = { target: "debug", entry: "assembly/debug/index.ts", name: "engine
 
 const STOCK_LUA = `${root}node_modules/wasmoon-lua5.1/dist/liblua5.1.wasm`;
 /** The only build of the Lua interpreter that lua/patch.ts can patch. */
-const LUA_SHA256 = "cba969b97e8a319eba8996b5df488aed5cdd22a56f2de53b42598e474014e610";
+const LUA_SHA256 = "8293dd63b447c3f55ea5a5d0497ae84eb1eb9182fe7b2250ae02a1442c8d2c7b";
 
 /**
  * Arguments that install the packages. Deno cannot read Bun's lock file. It still builds the same engine,

@@ -1,5 +1,5 @@
 // Preloaded by bunfig.toml. Gives fast-check the seed of the other random tests, so SLOTMESH_SEED repeats a failure.
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { pickSeed } from "./random.ts";
 
 fc.configureGlobal({ seed: pickSeed() });

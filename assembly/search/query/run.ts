@@ -31,7 +31,7 @@ export class Request {
   filterAt: u32;
   /** If restricted: the number and the total length of the permitted documents. 0 if no score is needed. */
   documents: u32;
-  private padding: u32;
+  readonly padding: u32;
   totalLength: f64;
 
   /** True if some documents may not be permitted. */

@@ -32,7 +32,7 @@ export class Term {
   /** The term's place in the order of the patterns, and then of the dictionary. */
   place: u32;
   pattern: usize;
-  private padding: u32;
+  readonly padding: u32;
 
   @inline isAfter(other: Term): bool {
     return this.id > other.id;

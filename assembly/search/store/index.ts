@@ -29,7 +29,7 @@ export class Document {
   slot: u16;
   /** False for a key that is kept only for its recheck time. */
   isSearchable: bool;
-  private padding: u8;
+  readonly padding: u8;
 
   @inline fingerprints(): usize {
     return changetype<usize>(this) + offsetof<Document>();

@@ -45,8 +45,8 @@ export const DEBUG = { what: 12, source: 16, line: 20, size: 128 } as const;
 export interface LuaApi {
   readonly memory: WebAssembly.Memory;
   emscripten_stack_init(): void;
-  stackSave(): Pointer;
-  stackRestore(pointer: Pointer): void;
+  emscripten_stack_get_current(): Pointer;
+  _emscripten_stack_restore(pointer: Pointer): void;
   setThrew(threw: number, value: number): void;
 
   malloc(length: number): Pointer;

@@ -23,7 +23,7 @@ export const POLL_INTERVAL = 1 << 20;
 
 interface ImportHost {
   /** Returns the interpreter instance. Available only after instantiation. */
-  instance(): { readonly api: LuaApi; readonly bytes: Uint8Array; readonly functions: WebAssembly.Table };
+  instance(): { readonly api: LuaApi; readonly functions: WebAssembly.Table };
   /** Returns the limit for linear memory. At the limit, Lua raises "not enough memory". */
   limitBytes(): number;
   readonly runHostFunction: (L: number, index: number) => number;
@@ -55,20 +55,17 @@ export function createImports(host: ImportHost): Imports {
     // longjmp ended the call.
     invoke_vii(f: number, L: number, data: number): void {
       const { api, functions } = host.instance();
-      const stack = api.stackSave();
+      const stack = api.emscripten_stack_get_current();
       try {
         (protectedCalls[f] ??= functions.get(f))(L, data);
       } catch (error) {
         if (error !== LONGJMP) throw error;
-        api.stackRestore(stack);
+        api["_emscripten_stack_restore"](stack);
         api.setThrew(1, 0);
       }
     },
     _emscripten_throw_longjmp(): never {
       throw LONGJMP;
-    },
-    emscripten_memcpy_js(to: number, from: number, length: number): void {
-      host.instance().bytes.copyWithin(to, from, from + length);
     },
     emscripten_resize_heap(requested: number): number {
       const { memory } = host.instance().api;
@@ -88,8 +85,8 @@ export function createImports(host: ImportHost): Imports {
     emscripten_date_now: () => 0,
     // This import is repurposed for polling. The build patches the interpreter's long-running C loops to
     // call it periodically. The result is the number of loop iterations until the next call. The import's
-    // only original caller is `os.clock`, which is not available to scripts.
-    _emscripten_get_now_is_monotonic(): number {
+    // only original caller is `os.execute`, which is not available to scripts.
+    _emscripten_system(): number {
       host.poll();
       return POLL_INTERVAL;
     },

@@ -120,7 +120,7 @@ export class Lua {
     api.emscripten_stack_init();
     (exports["__wasm_call_ctors"] as () => void)();
     // Compiled C code assumes a 16-byte aligned stack. Without the alignment, printf loses digits.
-    api.stackRestore((api.malloc(C_STACK_BYTES) + C_STACK_BYTES) & ~15);
+    api["_emscripten_stack_restore"]((api.malloc(C_STACK_BYTES) + C_STACK_BYTES) & ~15);
     this.#refresh();
     this.lengthAt = api.malloc(8);
     this.#scratch = api.malloc(SCRATCH_BYTES + COPY_OVERRUN_BYTES);

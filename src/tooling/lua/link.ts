@@ -27,18 +27,19 @@ const FUNCTION_SECTION = 3;
 const EXPORT_SECTION = 7;
 const START_SECTION = 8;
 const DATA_SECTION = 11;
+const DATA_COUNT_SECTION = 12;
 /** The kind of an import or an export. */
 const FUNCTION = 0;
 
 /** Number of functions that the interpreter imports. They precede its own functions in the index space. */
-const IMPORTED_FUNCTIONS = 27;
+const IMPORTED_FUNCTIONS = 26;
 
 /**
  * The functions that the routines call or replace and that the interpreter does not export, with their indexes in its
  * code section.
  */
 const INTERNAL_FUNCTIONS: Readonly<Record<string, number>> = {
-  runHostFunction: 14 - IMPORTED_FUNCTIONS, // the import `environ_get`
+  runHostFunction: 12 - IMPORTED_FUNCTIONS, // the import `environ_get`
   luaD_throw: 204,
   luaC_step: 226,
   luaM_realloc_: 303,
@@ -50,8 +51,7 @@ const INTERNAL_FUNCTIONS: Readonly<Record<string, number>> = {
   str_match: 379,
   str_sub: 382,
   luaH_get: 388,
-  memcpy: 433,
-  sprintf: 471,
+  sprintf: 467,
 };
 
 /**
@@ -105,6 +105,7 @@ export function link(
     [EXPORT_SECTION]: (section) => appendEntries(section, exports),
     [CODE_SECTION]: () => codeSection(bodies),
     [DATA_SECTION]: (section) => appendEntries(section, entriesOf(routines, DATA_SECTION, readSegment)),
+    [DATA_COUNT_SECTION]: () => encoded(countOf(interpreter, DATA_SECTION) + countOf(routines, DATA_SECTION)),
   });
 }
 

@@ -150,17 +150,27 @@ function rewriteOperands(
   body: Uint8Array,
   changes: Readonly<Record<number, (operands: Uint8Array) => Uint8Array>>,
 ): Uint8Array {
+  return rewriteInstructions(body, (instruction) => {
+    const operands = changes[instruction[0]!]?.(instruction.subarray(1));
+    return operands && Buffer.concat([instruction.subarray(0, 1), operands]);
+  });
+}
+
+/** Replaces each instruction for which `change` returns code. */
+export function rewriteInstructions(
+  body: Uint8Array,
+  change: (instruction: Uint8Array) => Uint8Array | undefined,
+): Uint8Array {
   const cursor = new Cursor(body);
   for (let left = cursor.number() * 2; left > 0; left--) cursor.number(); // locals: count and type
   const parts: Uint8Array[] = [];
   let copied = 0;
   while (!cursor.isAtEnd) {
-    const opcode = cursor.byte();
-    const operandsAt = cursor.at;
-    skipImmediates(cursor, opcode);
-    const change = changes[opcode];
-    if (change === undefined) continue;
-    parts.push(body.subarray(copied, operandsAt), change(cursor.since(operandsAt)));
+    const start = cursor.at;
+    skipImmediates(cursor, cursor.byte());
+    const code = change(cursor.since(start));
+    if (code === undefined) continue;
+    parts.push(body.subarray(copied, start), code);
     copied = cursor.at;
   }
   return copied === 0 ? body : Buffer.concat([...parts, body.subarray(copied)]);

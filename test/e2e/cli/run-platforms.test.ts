@@ -33,7 +33,7 @@ test("on Windows, cmd.exe gets a batch file with quoted arguments", async () => 
   const node = ["node", "-r", `${ROOT}test/support/system/windows-processes.cjs`];
   const { output } = await run([...node, `${ROOT}dist/main.js`, "run", "--quiet", "--", "tool", "a & b"], {
     cwd: dir,
-    env: { TEMP: dir, PATHEXT: ".exe;.cmd", comspec: "/bin/echo" },
+    env: { TEMP: dir, PATHEXT: ".cmd", comspec: "/bin/echo" },
   });
   expect(output).toEndWith('/tool.cmd" "a & b""\n');
 });

@@ -124,6 +124,7 @@ test("all public declarations are documented", async () => {
 
 describe("a fresh project installs the package and passes its tests", () => {
   const representatives = new Set([
+    "vitest 4",
     "jest with jsdom",
     "jest 26",
     "bundled by esbuild as cjs",

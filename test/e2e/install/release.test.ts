@@ -90,7 +90,7 @@ test.each(variants(SOURCES, 1))(
 );
 
 /** cross-spawn and its dependencies. The bundler drops them from an executable for another system. */
-const WINDOWS_ONLY = /\/(cross-spawn|isexe|path-key|shebang-command|shebang-regex|which)$/;
+const WINDOWS_ONLY = /\/(cross-spawn|path-key|shebang-command|shebang-regex)$/;
 
 async function runsWithoutOtherFiles(executable: string, cwd: string): Promise<void> {
   const port = await freePort();

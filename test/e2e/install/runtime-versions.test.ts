@@ -66,12 +66,12 @@ describe.each(variants(PINNED_RUNTIMES, 0, 2, 3, 4))("under $runtime $version", 
   );
 });
 
-test("the tests of Bun's internals pass under the newest Bun", async () => {
+test("the tests of Bun's internals pass under the oldest Bun", async () => {
   const files = ["scheduling", "garbage", "poller", "append-file/append-file"].map(
     (name) => `./test/unit/io/${name}.test.ts`,
   );
   const { code, output } = await run(
-    [provideRuntime("bun", "newest"), "test", "--timeout=120000", ...files],
+    [provideRuntime("bun", "oldest"), "test", "--timeout=120000", ...files],
     { cwd: ROOT },
   );
   expect(code, output).toBe(0);

@@ -109,7 +109,7 @@ test("the audit asks about the bundled packages, and about no development tool",
   expect(code, output).toBe(0);
   for (const name of ["msgpackr", "preact", "re2js", "@orama/stemmers", "wasmoon-lua5.1"] as const)
     expect(asked[name]).toEqual([manifest.devDependencies[name]]);
-  expect(asked).toHaveProperty("which"); // an indirect dependency
+  expect(asked).toHaveProperty("path-key"); // an indirect dependency
   expect(asked).not.toHaveProperty("vitest");
 });
 

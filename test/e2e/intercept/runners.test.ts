@@ -126,6 +126,9 @@ const JEST_CONFIGURED = configuredTests(
 
 let witness: Awaited<ReturnType<typeof startWitness>>;
 
+/** Bun would apply a literal docblock to this file. */
+const inJsdom = (runner: string): string => `/** @${runner}-environment jsdom */`;
+
 beforeAll(async () => {
   witness = await startWitness(scope);
   const dependencies = dependenciesOf([
@@ -145,16 +148,17 @@ beforeAll(async () => {
     "package.json": JSON.stringify({ dependencies, jest: { setupFiles: ["slotmesh/intercept"] } }),
     "vitest.config.mjs": `export default { test: { setupFiles: ["slotmesh/intercept"] } };`,
     "bunfig.toml": `test.preload = ["./no-sockets.cjs", "slotmesh/intercept"]`,
-    "jest-clients.test.js": `jest.mock("node:async_hooks"); require("./clients.cjs")(globalThis, require("slotmesh/intercept"), require("slotmesh"));`,
+    // node-redis needs the real module too, so it loads before the mock.
+    "jest-clients.test.js": `require("redis"); jest.doMock("node:async_hooks"); require("./clients.cjs")(globalThis, require("slotmesh/intercept"), require("slotmesh"));`,
     "jest-timers.test.js": JEST_TIMERS,
-    "jest-dom.test.js": `/** @jest-environment jsdom */ jest.mock("node:fs"); ${JEST_TIMERS}`,
+    "jest-dom.test.js": `${inJsdom("jest")} jest.mock("node:fs"); ${JEST_TIMERS}`,
     "jest-follow.test.js": JEST_FOLLOW,
     "handles-jest.test.js": `const redis = new (require("ioredis"))(); test("pings", () => redis.ping()); afterAll(() => redis.quit());`,
     "unshared-jest.test.js": UNSHARED_WORKER,
     "jest-early.test.js": EARLY_END,
     "vitest-clients.test.mjs": clientTests("vitest"),
     "vitest-timers.test.mjs": VITEST_TIMERS,
-    "vitest-dom.test.mjs": `// @vitest-environment jsdom\n${VITEST_TIMERS}`,
+    "vitest-dom.test.mjs": `${inJsdom("vitest")} ${VITEST_TIMERS}`,
     "vitest-early.test.mjs": `import { test } from "vitest"; ${EARLY_END}`,
     "node-clients.test.mjs": clientTests("node:test"),
     "node-timers.test.js": `const { mock, test } = require("node:test"); ${fakeTimersTest("mock.timers.enable()", "mock.timers.reset()")}`,

@@ -63,7 +63,8 @@ test("a server starts from an AOF, and its Redis 7.0 replica gets a large RESTOR
     { ...SINGLE, appendonly: "yes", "repl-diskless-sync-delay": 0 },
     { dir },
   );
-  const [client, replica] = await Promise.all([server.connect(), (await startRedis(scope)).connect()]);
+  const client = await server.connect();
+  const replica = await (await startRedis(scope)).connect();
   await replica.must("REPLICAOF", "127.0.0.1", server.port);
   await eventually(async () => (await replica.ask("DBSIZE")) === 3);
   for (const key of ["k0", "k1", "k2"]) expect(await replica.must("HGETALL", key)).toEqual(HASH);

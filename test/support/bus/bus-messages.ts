@@ -1,5 +1,5 @@
 // fast-check generators for arbitrary cluster bus messages, for property-based tests.
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { Body, BusMessage, GossipEntry, Header } from "../../../src/cluster/bus/message.ts";
 
 export const id = fc.string({ unit: fc.constantFrom(..."0123456789abcdef"), minLength: 40, maxLength: 40 });

@@ -11,28 +11,30 @@ import { ROOT } from "../servers.ts";
  * projects. A suffix such as `@3.2` distinguishes the versions of one package.
  */
 const VERSIONS = {
-  bullmq: "6.7.12",
+  bullmq: "6.9.14",
   esbuild: "0.28.2",
-  ioredis: "6.0.0",
+  ioredis: "6.2.0",
   iovalkey: "0.4.0",
   jest: "30.5.2",
   "jest@26": "26.6.3",
   "jest-environment-jsdom": "30.5.2",
-  jsdom: "26.1.0",
+  jsdom: "31.3.0",
   mocha: "12.0.3",
-  msw: "2.15.0",
+  msw: "3.0.13",
   next: "16.5.3",
-  nock: "15.0.2",
+  nock: "15.0.7",
   react: "19.3.1",
   "react-dom": "19.3.1",
-  redis: "6.3.1",
-  "ts-jest": "29.4.15",
-  typescript: "6.0.3",
-  vite: "7.1.12",
-  vitest: "4.1.12",
+  redis: "6.4.0",
+  "ts-jest": "29.4.16",
+  typescript: "7.1.2",
+  "typescript@6": "6.0.3", // ts-jest and the module resolution `node10` need it
+  vite: "8.4.6",
+  vitest: "5.1.2",
   "vitest@3.1": "3.1.4",
   "vitest@3.2": "3.2.0",
-  webpack: "5.114.3",
+  "vitest@4": "4.1.12",
+  webpack: "5.114.6",
   "webpack@5.98": "5.98.0",
   "@types/node": "26.6.13",
 } as const;
@@ -296,17 +298,18 @@ const MODULE_FLAGS = {
 };
 
 function typed([name, flags]: readonly [string, string]): Project[] {
+  const compiler = name === "node10" ? "typescript@6" : "typescript";
   const tsc = `npx tsc --noEmit --strict --target es2022 ${flags} check.mts check.cts`.split(" ");
   return [
     {
       name: `types, ${name}`,
-      packages: ["typescript", "@types/node"],
+      packages: [compiler, "@types/node"],
       files: { "check.mts": TYPES, "check.cts": TYPES },
       command: tsc,
     },
     {
       name: `types of the fixtures, ${name}`,
-      packages: ["typescript", "@types/node", "vitest"],
+      packages: [compiler, "@types/node", "vitest"],
       files: { "check.mts": FIXTURE_TYPES, "check.cts": FIXTURE_TYPES },
       command: [...tsc, "--skipLibCheck"], // Vitest's own declarations need it
     },
@@ -323,7 +326,7 @@ test("the library loads, and the fixtures name the version that they need", asyn
 
 /** The packages and files that the Jest and ts-jest projects share. */
 const JEST: Pick<Project, "packages" | "files"> = {
-  packages: ["ioredis", "jest", "ts-jest", "typescript", "@types/node"],
+  packages: ["ioredis", "jest", "ts-jest", "typescript@6", "@types/node"],
   files: {
     "cluster.test.js": `${REQUIRES}${CLUSTER_TESTS}`,
     "nodes.test.js": NODES_TEST,
@@ -357,6 +360,7 @@ export const projects = (deno: string, bun: string): readonly Project[] => [
     files: FIXTURE_CASES,
     command: [...VITEST, "--environment=jsdom"],
   },
+  { name: "vitest 4", packages: ["ioredis", "redis", "vitest@4"], files: FIXTURE_CASES, command: VITEST },
   { name: "vitest 3.2", packages: ["ioredis", "redis", "vitest@3.2"], files: FIXTURE_CASES, command: VITEST },
   {
     name: "vitest 3.2 with sequence.concurrent",

@@ -1,6 +1,6 @@
 // Tests the parsing and formatting of nodes.conf, the file in which a node saves its cluster state.
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { createMachine } from "../../../src/cluster/machine.ts";
 import {
   NodesConfError,
@@ -91,7 +91,7 @@ test("a file truncated at any point is rejected, because votes and slots would b
   }
 });
 
-test("arbitrary text is either parsed or rejected with NodesConfError", () => {
+test("arbitrary text is either parsed or rejected with NodesConfError", async () => {
   const word = fc.constantFrom(
     A,
     B,
@@ -105,7 +105,7 @@ test("arbitrary text is either parsed or rejected with NodesConfError", () => {
     "vars",
     "x\ny",
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(word, { maxLength: 30 }), (words) => {
       try {
         parseNodesConf(words.join(" "));

@@ -1,7 +1,7 @@
 // Tests the engine's CRC-64, and its DUMP and RESTORE of string values, including LZF compression and corrupt
 // payloads.
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { LARGEST_STRING } from "../../../assembly/abi.ts";
 import { LOOKUP_NO_TOUCH, Keys } from "../../../src/engine/keys.ts";
 import { Memory } from "../../../src/engine/memory.ts";
@@ -61,7 +61,7 @@ describe("the engine's CRC-64", () => {
     expect(new Fixture().rdb.crc64(0n, bytes("123456789"))).toBe(0xe9c6d914c4b8d9can);
   });
 
-  test("matches the reference implementation, incrementally, for bytes inside and outside engine memory", () => {
+  test("matches the reference implementation, incrementally, for bytes inside and outside engine memory", async () => {
     const { rdb, memory } = new Fixture();
     const buffer = memory.alloc(4096);
     const check = (data: Uint8Array, cut: number, shift: number): void => {
@@ -73,7 +73,7 @@ describe("the engine's CRC-64", () => {
         expected,
       );
     };
-    fc.assert(fc.property(fc.uint8Array({ maxLength: 400 }), fc.nat(400), fc.nat(9), check));
+    await fc.assert(fc.property(fc.uint8Array({ maxLength: 400 }), fc.nat(400), fc.nat(9), check));
   });
 
   test("matches the reference implementation around the sizes at which its method changes", () =>
@@ -137,7 +137,7 @@ describe("DUMP payloads", () => {
     expect(body("a".repeat(64))).toBe(`004040${"61".repeat(64)}`);
   });
 
-  test("restore to the original value", () => {
+  test("restore to the original value", async () => {
     const fixture = new Fixture();
     const words = fc
       .array(fc.constantFrom("ab", "hello ", "\0\0\0\0", "xyz", "q"), { maxLength: 400 })
@@ -147,7 +147,7 @@ describe("DUMP payloads", () => {
       words,
       fc.bigInt(-(2n ** 63n), 2n ** 63n - 1n).map((n) => bytes(String(n))),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(value, (original) => {
         const dumped = fixture.dump(original);
         expect(hex(fixture.restore(dumped))).toBe(hex(original));
@@ -249,11 +249,11 @@ describe("DUMP payloads", () => {
     }
   });
 
-  test("with corrupt LZF data are handled safely", () => {
+  test("with corrupt LZF data are handled safely", async () => {
     const fixture = new Fixture();
     fixture.restore(payload([0, 1, 97])); // includes the first key's allocations in the baseline
     const used = fixture.memory.usedBytes;
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uint8Array({ minLength: 1, maxLength: 60 }), fc.nat(3000), (packed, length) => {
         const value = [0, 0xc3, packed.length, 0x40 | (length >> 8), length & 255, ...packed];
         const expected = plainDecompress(packed, length);

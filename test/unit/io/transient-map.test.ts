@@ -1,6 +1,6 @@
 // Compares TransientMap with a Map.
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { TransientMap } from "../../../src/io/memory/transient-map.ts";
 
 const KEYS = Array.from({ length: 8 }, () => ({}));
@@ -29,9 +29,9 @@ function observe<Key>(
   return [...observed, ...map.values()];
 }
 
-test("behaves like a Map, also when it changes during an iteration", () => {
+test("behaves like a Map, also when it changes during an iteration", async () => {
   const objectOf = (index: number): object => KEYS[index]!;
-  fc.assert(
+  await fc.assert(
     fc.property(CHANGES, (changes) => {
       const expected = observe(new Map<number, object>(), Number, changes);
       expect(observe(TransientMap.byNumber(), Number, changes)).toEqual(expected);

@@ -1,6 +1,6 @@
 // Tests the reader and the writer of the RDB file format.
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { Memory } from "../../../src/engine/memory.ts";
 import { Rdb } from "../../../src/engine/rdb.ts";
 import { codecOf } from "../../../src/rdb/keyspace-sink.ts";
@@ -209,7 +209,7 @@ function written(): Uint8Array {
   return Uint8Array.from(pieces);
 }
 
-test("the RDB reader throws only RdbError on corrupt input", () => {
+test("the RDB reader throws only RdbError on corrupt input", async () => {
   const memory = new Memory({ seed: [1, 2, 3, 4], limitBytes: 64 * 1024 * 1024 });
   const engine = new Rdb(memory);
   const codec = codecOf(engine);
@@ -220,7 +220,7 @@ test("the RDB reader throws only RdbError on corrupt input", () => {
     minLength: 1,
     maxLength: 4,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(damage, fc.integer({ min: 1, max: 200 }), (changes, size) => {
       const bytes = whole.slice();
       for (const [at, value] of changes) bytes[at] = value;

@@ -2,7 +2,7 @@
 // the pending input is moved and its old location is overwritten. The expected results are those of
 // redis-server 7.0.15 for the same bytes.
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { Decoder, INCOMPLETE, MALFORMED, REQUEST, type RequestMemory } from "../../../src/resp/decoder.ts";
 
 /** The first address that is negative as a signed 32-bit integer. */
@@ -205,10 +205,10 @@ const shown = (input: string): string => JSON.stringify(input.length > 50 ? `${i
 for (const [input, requests, error] of cases) {
   const expected: Outcome = error === undefined ? { requests } : { requests, error };
   const bytes = bytesOf(input);
-  test(`${shown(input)} decodes the same whole, byte by byte and in random chunks`, () => {
+  test(`${shown(input)} decodes the same whole, byte by byte and in random chunks`, async () => {
     expect(decode([bytes])).toEqual(expected);
     expect(decode(Array.from(bytes, (byte) => Uint8Array.of(byte)))).toEqual(expected);
-    fc.assert(
+    await fc.assert(
       fc.property(splits, (lengths) => expect(decode(split(bytes, lengths))).toEqual(expected)),
       {
         numRuns: 40,
@@ -221,9 +221,9 @@ const anyArgument = fc.string({
   unit: fc.integer({ min: 0, max: 255 }).map((code) => String.fromCharCode(code)),
 });
 
-test("any pipeline of multibulk requests decodes correctly, however it is split", () => {
+test("any pipeline of multibulk requests decodes correctly, however it is split", async () => {
   const requests = fc.array(fc.array(anyArgument, { minLength: 1, maxLength: 6 }), { maxLength: 6 });
-  fc.assert(
+  await fc.assert(
     fc.property(requests, splits, (sent, lengths) => {
       const bytes = bytesOf(sent.map((args) => multibulk(...args)).join(""));
       expect(decode(split(bytes, lengths))).toEqual({ requests: sent });
@@ -231,13 +231,13 @@ test("any pipeline of multibulk requests decodes correctly, however it is split"
   );
 });
 
-test("any inline request with double-quoted arguments decodes correctly, however it is split", () => {
+test("any inline request with double-quoted arguments decodes correctly, however it is split", async () => {
   const quoted = (arg: string): string => {
     const body = Array.from(arg, (char) => `\\x${char.charCodeAt(0).toString(16).padStart(2, "0")}`);
     return `"${body.join("")}"`;
   };
   const requests = fc.array(fc.array(anyArgument, { minLength: 1, maxLength: 4 }), { maxLength: 4 });
-  fc.assert(
+  await fc.assert(
     fc.property(requests, splits, (sent, lengths) => {
       const bytes = bytesOf(sent.map((args) => `${args.map(quoted).join(" ")}\r\n`).join(""));
       expect(decode(split(bytes, lengths))).toEqual({ requests: sent });
@@ -245,13 +245,13 @@ test("any inline request with double-quoted arguments decodes correctly, however
   );
 });
 
-test("random bytes give the same requests or error, however they are split", () => {
+test("random bytes give the same requests or error, however they are split", async () => {
   const byte = fc.oneof(
     fc.constantFrom(..."*$-019\r\n\"'\\x \0"),
     fc.constant("\r\n"),
     fc.constant("*1\r\n$"),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(byte, { maxLength: 40 }), splits, (parts, lengths) => {
       const bytes = bytesOf(parts.join(""));
       expect(decode(split(bytes, lengths))).toEqual(decode([bytes]));

@@ -45,6 +45,16 @@ test("strings of any length pass between Lua and the host as raw bytes", () => {
   expect(run(lua, "return #echo(string.rep('x', 3000000))")).toEqual([0, "3000000"]);
 });
 
+test.each([
+  ["select(2^31 - 1, 'a') or 'none'", "none"],
+  ["select(2, pcall(select, 2^31, 'a'))", "bad argument #1 to '?' (index out of range)"],
+  ["string.rep('a', 1/0)", ""],
+  ["string.format('%d %d', 2^31 - 1, 2^31)", "2147483647 -2147483648"],
+  ["string.format('%x %x', 2^32 - 1, 2^32)", "ffffffff 0"],
+])("a number that is out of range converts to the lowest integer: %s", (expression, expected) => {
+  expect(run(fresh(), `return ${expression}`)).toEqual([LUA_OK, expected]);
+});
+
 test("a host function's error reaches the script, which may catch it", () => {
   const lua = fresh();
   define(lua, "fail", () => {

@@ -1,10 +1,10 @@
 // The rules that make the result of a test run depend only on the code.
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { setsShortTimeout } from "../../support/runner/short-timeouts.ts";
 
-test("property tests have a seed", () => {
-  expect(fc.sample(fc.string(), 20)).toEqual(fc.sample(fc.string(), 20));
+test("property tests have a seed", async () => {
+  expect(await fc.sample(fc.string())).toEqual(await fc.sample(fc.string()));
 });
 
 test.each([

@@ -1,7 +1,7 @@
 // Tests the encoding and decoding of cluster bus messages in Redis's binary format. A frame is one encoded
 // message.
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { decodeFrame, encodeMessage } from "../../../../src/cluster/bus/codec.ts";
 import { FrameDecoder } from "../../../../src/cluster/bus/frames.ts";
 import type { Body, BusMessage, GossipEntry, Header } from "../../../../src/cluster/bus/message.ts";
@@ -41,8 +41,8 @@ const GOSSIP: GossipEntry = {
 const encode = (body_: Body): Uint8Array => encodeMessage({ header: HEADER, body: body_ });
 const ping = (gossip: readonly GossipEntry[]): Uint8Array => encode({ type: "ping", gossip, extensions: {} });
 
-test("any message survives encoding and decoding", () => {
-  fc.assert(
+test("any message survives encoding and decoding", async () => {
+  await fc.assert(
     fc.property(message, (original) => {
       const { messages, malformed } = feed(new FrameDecoder(), encodeMessage(original));
       expect(malformed).toBeUndefined();
@@ -52,8 +52,8 @@ test("any message survives encoding and decoding", () => {
   );
 });
 
-test("messages decode the same however the stream is split", () => {
-  fc.assert(
+test("messages decode the same however the stream is split", async () => {
+  await fc.assert(
     fc.property(
       fc.array(message, { minLength: 1, maxLength: 3 }),
       fc.array(fc.integer({ min: 1, max: 5000 }), { minLength: 1, maxLength: 20 }),
@@ -84,8 +84,8 @@ test("a stream is decoded byte by byte", () => {
   expect(types).toEqual(["ping", "fail"]);
 });
 
-test("random bytes are reported as malformed, never throw, and stop further decoding", () => {
-  fc.assert(
+test("random bytes are reported as malformed, never throw, and stop further decoding", async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ minLength: 8, maxLength: 6000 }), (garbage) => {
       fc.pre(Buffer.from(garbage.subarray(0, 4)).toString("latin1") !== "RCmb");
       const decoder = new FrameDecoder();
@@ -95,9 +95,9 @@ test("random bytes are reported as malformed, never throw, and stop further deco
   );
 });
 
-test("a corrupted frame never makes the decoder throw", () => {
+test("a corrupted frame never makes the decoder throw", async () => {
   const changes = fc.array(fc.tuple(fc.nat(4500), fc.nat(255)), { minLength: 1, maxLength: 12 });
-  fc.assert(
+  await fc.assert(
     fc.property(message, changes, (original, edits) => {
       const frame = encodeMessage(original);
       for (const [at, value] of edits) if (at < frame.length) frame[at] = value;
@@ -183,8 +183,8 @@ test("unknown extension types are skipped", () => {
   expect(messages[0]?.body).toMatchObject({ extensions: { hostname: "host.example" } });
 });
 
-test("messages that share a header object encode the same as with separate headers", () => {
-  fc.assert(
+test("messages that share a header object encode the same as with separate headers", async () => {
+  await fc.assert(
     fc.property(header, fc.array(body, { minLength: 2, maxLength: 4 }), (shared, bodies) => {
       const frames = bodies.map((one) => encodeMessage({ header: shared, body: one }));
       const apart = bodies.map((one) => encodeMessage({ header: { ...shared }, body: one }));

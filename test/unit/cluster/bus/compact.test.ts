@@ -2,7 +2,7 @@
 // decode correctly regardless of earlier messages, and unchanged data must not be resent. A peer that does
 // not support compact frames must never receive them.
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { pack } from "msgpackr/pack";
 import { encodeMessage } from "../../../../src/cluster/bus/codec.ts";
 import { isFlatArray } from "../../../../src/cluster/bus/compact/frame.ts";
@@ -95,9 +95,9 @@ function withoutOffer({ header, body }: BusMessage): BusMessage {
   return { header, body: { ...body, extensions } };
 }
 
-test("any sequence of messages survives encoding and decoding in both directions", () => {
+test("any sequence of messages survives encoding and decoding in both directions", async () => {
   const sent = fc.array(fc.tuple(fc.boolean(), message), { minLength: 1, maxLength: 12 });
-  fc.assert(
+  await fc.assert(
     fc.property(sent, (messages) => {
       const ends = new LinkPair().negotiate();
       for (const [isCaller, one] of messages) ends.send(isCaller ? ends.caller : ends.called, one);
@@ -220,12 +220,12 @@ describe("unchanged data is not resent", () => {
   });
 });
 
-test("slots are encoded as ranges or as a bitmap, whichever is smaller", () => {
+test("slots are encoded as ranges or as a bitmap, whichever is smaller", async () => {
   expect(packSlots(SLOTS).length).toBe(4);
   expect(packSlots(emptyBitmap()).length).toBe(0);
   const scattered = emptyBitmap().fill(0b0101_0101);
   expect(packSlots(scattered)).toBe(scattered);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ minLength: 2048, maxLength: 2048 }), fc.nat(2048), (bits, from) => {
       bits.fill(0, from);
       expect(unpackSlots(packSlots(bits))).toEqual(bits);
@@ -278,13 +278,13 @@ test("a brief heartbeat from an older release is decoded", () => {
   ]);
 });
 
-test("a brief heartbeat (the short form without a MessagePack array) with arbitrary content is either decoded or reported as malformed", () => {
+test("a brief heartbeat (the short form without a MessagePack array) with arbitrary content is either decoded or reported as malformed", async () => {
   let taken = 0;
   const node = fc.tuple(fc.constant(0), fc.nat(12), fc.nat(70), fc.uint8Array({ maxLength: 2 }));
   const bytes = fc
     .array(node, { maxLength: 3 })
     .map((nodes) => nodes.flatMap(([a, b, c, rest]) => [a, b, c, ...rest]));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(127), fc.oneof(bytes, fc.array(fc.nat(255), { maxLength: 60 })), (first, rest) => {
       const ends = new LinkPair().negotiate();
       ends.send(ends.caller, heartbeat("ping", gossipOf(9)));
@@ -298,7 +298,7 @@ test("a brief heartbeat (the short form without a MessagePack array) with arbitr
   expect(taken).toBeGreaterThan(20);
 });
 
-test("an array with arbitrary values is either decoded or reported as malformed", () => {
+test("an array with arbitrary values is either decoded or reported as malformed", async () => {
   const value = fc.oneof(
     fc.integer({ min: -9, max: 130 }),
     fc.double(),
@@ -307,7 +307,7 @@ test("an array with arbitrary values is either decoded or reported as malformed"
     fc.uint8Array({ maxLength: 40 }),
   );
   const types: Body["type"][] = [];
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(11), fc.nat(127), fc.array(value, { maxLength: 14 }), (type, marks, rest) => {
       const ends = new LinkPair().negotiate();
       ends.send(ends.caller, heartbeat("ping", gossipOf(9)));

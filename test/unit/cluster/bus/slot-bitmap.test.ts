@@ -1,6 +1,6 @@
 // Tests the operations on slot bitmaps (one bit per hash slot) against JavaScript Sets.
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import {
   addSlot,
   bitmapsEqual,
@@ -33,8 +33,8 @@ function setOf(spans: readonly (readonly [number, number])[], holes: readonly nu
   return set;
 }
 
-test("a bitmap behaves like a Set of slots", () => {
-  fc.assert(
+test("a bitmap behaves like a Set of slots", async () => {
+  await fc.assert(
     fc.property(runs, fc.array(slot, { maxLength: 20 }), (spans, holes) => {
       const set = setOf(spans, holes);
       const bitmap = bitmapOf(set);
@@ -64,10 +64,10 @@ function within(bitmap: Uint8Array, at: number): Uint8Array {
   return packet.subarray(at, at + bitmap.length);
 }
 
-test("set operations match those of Set, at any byte alignment", () => {
+test("set operations match those of Set, at any byte alignment", async () => {
   const holes = fc.array(slot, { maxLength: 20 });
   const place = fc.nat(4);
-  fc.assert(
+  await fc.assert(
     fc.property(runs, holes, runs, holes, place, place, (spansA, holesA, spansB, holesB, placeA, placeB) => {
       const [setA, setB] = [setOf(spansA, holesA), setOf(spansB, holesB)];
       const [a, b] = [within(bitmapOf(setA), placeA), within(bitmapOf(setB), placeB)];
