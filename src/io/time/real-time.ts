@@ -18,10 +18,13 @@ const realTimers = threadState("timers", () => {
 const { clearTimeout, setTimeout } = realTimers;
 
 /**
- * Returns true while Bun's `jest.useFakeTimers()` is active. Bun then adds a `clock` property to
- * `setTimeout`.
+ * Returns true while Bun's `jest.useFakeTimers()` is active. Bun then adds a `clock` property to its global
+ * `setTimeout`, which differs from that of `node:timers` since Bun 1.5. A library's fake function has that property too.
  */
-export const areBunTimersFake = (): boolean => runtimeName === "Bun" && "clock" in setTimeout;
+export const areBunTimersFake = (): boolean =>
+  runtimeName === "Bun" &&
+  "clock" in globalThis.setTimeout &&
+  String(globalThis.setTimeout).includes("[native code]");
 
 export interface Clocks {
   /** Unix milliseconds. */
