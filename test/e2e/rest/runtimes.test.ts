@@ -46,7 +46,10 @@ describe.each(variants(CASES, 1, 3, 4))("on %s with %s", (runtime, protocol) => 
   test("one-byte chunks close a connection only if it has no token", async () => {
     const [header, chunks] = ["Transfer-Encoding: chunked\r\n", "1\r\nx\r\n".repeat(2000)];
     const anonymous = open(`POST /set/chunks HTTP/1.1\r\n${header}\r\n${chunks}`);
-    await eventually(() => anonymous.isClosed, 15_000, "a close before the timeout of the body");
+    // Newer releases of Node deliver the chunks of one read as one piece, so further chunks arrive one by one.
+    const trickle = setInterval(() => anonymous.isClosed || anonymous.socket.write("1\r\nx\r\n"), 2);
+    const closed = eventually(() => anonymous.isClosed, 15_000, "a close before the timeout of the body");
+    await closed.finally(() => clearInterval(trickle));
     const preflight = "OPTIONS / HTTP/1.1\r\n\r\n";
     await open(`${preflight}${head("POST /set/chunks", header)}${chunks}0\r\n\r\n`).until('"OK"');
     expect(await ask("STRLEN", "chunks")).toBe("2000");

@@ -100,8 +100,10 @@ const DIFFERENCES: Readonly<Record<string, Record<string, Case[0]>>> = {
     "a Netscape server certificate": "both",
     "a SHA-1 signature": "both",
     "a CN that is not a host": "none",
-    "a permitted address": "none",
-    "an address in a large network": "none",
+    ...(Bun.semver.satisfies(Bun.version, "<1.5") && {
+      "a permitted address": "none",
+      "an address in a large network": "none",
+    }),
     "a permitted subject": "none",
   },
   deno: {

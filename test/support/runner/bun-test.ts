@@ -79,10 +79,11 @@ export class TestRunner {
     const counts = readCounts(report);
     // A crash may be missing from the report. A run without tests has no report, and neither has `process.exit(0)`.
     const isFailed = code !== 0 || (report === "" && !progress.isFinished);
+    const unreportedErrors = report.includes('<testcase name="(unhandled error)"') ? 0 : progress.errorCount;
     return {
       name: run.name,
       ...counts,
-      failed: isFailed ? Math.max(1, counts.failed + progress.errorCount) : counts.failed,
+      failed: isFailed ? Math.max(1, counts.failed + unreportedErrors) : counts.failed,
       seconds: (performance.now() - startedAtMs) / 1000,
       failures: readFailures(report),
       skippedFiles: readSkippedFiles(report),

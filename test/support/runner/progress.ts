@@ -10,7 +10,7 @@ const ERROR_COUNT = /^ *(\d+) errors?$/;
 export const NOT_STARTED = "the soak ended before this test";
 
 export class Progress {
-  /** Errors outside tests, such as a `describe` block that throws. The JUnit report omits them. */
+  /** Errors outside tests, such as a `describe` block that throws. Before Bun 1.5, the JUnit report omits them. */
   errorCount = 0;
   /** True once `bun test` has printed its last line. */
   isFinished = false;

@@ -48,9 +48,17 @@ test("a worker thread that never starts the server is reported", async () => {
 });
 
 test("under 'ulimit -v', each kind of start names the remedy, and the remedy works", async () => {
+  // Below 16 GB, Node applies the remedy by itself. Above that, two other memories leave no room for a node.
+  const others = "globalThis.others = [1, 2].map(() => new WebAssembly.Memory({ initial: 1 }))";
+  const node = [
+    "sh",
+    "-c",
+    'ulimit -v 20000000 && exec node "$@"',
+    "sh",
+    `--import=data:text/javascript,${others}`,
+  ];
   const limited = async (...args: string[]) =>
-    (await run(["sh", "-c", 'ulimit -v 4000000 && exec node "$@"', "sh", ...args], { cwd: tempDir(scope) }))
-      .output;
+    (await run([...node, ...args], { cwd: tempDir(scope) })).output;
   const open = `${LIBRARY}.openServer(${JSON.stringify(await newOptions())})`;
   for (const call of [open, `${LIBRARY}.startServer()`, `${LIBRARY}.startCluster()`])
     expect(await limited("-p", `void ${call}.catch((error) => console.log(String(error)))`)).toMatch(
