@@ -198,8 +198,9 @@ export function releaseIdempotence(stream: usize, budget: i32): i32 {
 export function releaseIfUnused(stream: usize): void {
   const state = Idempotence.of(stream);
   if (state == null || Names.count(state.producers) != 0 || (state.added | state.duplicates) != 0) return;
-  if (state.durationSeconds == defaultDurationSeconds() && state.maxMessages == defaultMaxMessages())
-    releaseIdempotence(stream, 1);
+  if (state.durationSeconds != defaultDurationSeconds() || state.maxMessages != defaultMaxMessages()) return;
+  const left = releaseIdempotence(stream, 1);
+  assert(left > 0, "a state without producers needs no budget");
 }
 
 /** Copies the state to a stream that has none. Returns false if out of memory, leaving a partial copy. */

@@ -115,7 +115,10 @@ function compareAcl(peer?: "redis"): void {
   test("every category has the same commands", async () => {
     const [theirNames, ourNames] = await Promise.all(admins.map((client) => client.ask("ACL", "CAT")));
     const shared = (theirNames as string[]).filter((name) => isShared(`@${name}`));
-    expect(ourNames).toEqual([...shared, "json", "bloom", "search"]);
+    expect(ourNames).toEqual([
+      ...shared,
+      ..."json bloom search cuckoo cms topk tdigest timeseries".split(" "),
+    ]);
     for (const category of CATEGORIES) {
       const lists = await Promise.all(admins.map((client) => client.ask("ACL", "CAT", category)));
       const [theirs, ours] = lists.map((names) => (names as string[]).filter(isComparable).toSorted());

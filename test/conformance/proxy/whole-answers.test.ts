@@ -32,7 +32,7 @@ const ONE_SHARD = [
   /^scan$/, // the cursor continues with the other shards
 ];
 /** One node of a cluster answers for all. */
-const ONE_NODE = /^ft\./;
+const ONE_NODE = /^(ft\.|ts\.(m|query))/;
 /** Inside MULTI, the transaction's shard runs these commands, which the proxy otherwise answers itself. */
 const QUEUED = /^(ping|echo|unwatch)$/;
 

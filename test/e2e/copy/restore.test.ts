@@ -137,7 +137,7 @@ test("unsupported types stop the restore by name, unless they are skipped", asyn
   await expectRefusal(restoreFile(join(PEER_FILES, "redis-8.8/array.rdb"), cluster), "key array is an array");
   const series = [7, ...text("series"), ...moduleForm("TSDB-TYPE", 3, [textField("{}")]).slice(1)];
   const path = rdbWith(stringRecord("a"), series, stringRecord("b"));
-  const type = "a module's value (type TSDB-TYPE)";
+  const type = "a time series in encoding 3 (type TSDB-TYPE)";
   await expectRefusal(restoreFile(path, cluster), `key series is ${type}`);
   const report = await restoreFile(path, cluster, { skipsUnsupported: true });
   expect(report).toMatchObject({ ok: true, keys: 2, unsupportedKeys: { [type]: 1 } });

@@ -26,6 +26,12 @@ const IGNORABLE_RESULTS = new Set([
   "render",
   "Container.init",
   "StringNode.init",
+  // These functions cannot fail, and return what they have written or replaced.
+  "Source.init",
+  "Text.write",
+  "exchange",
+  // This function returns its argument.
+  "Journal.end",
   // This function cannot fail, and returns the size that it has written.
   "appendElement",
   // This function cannot fail. Its result matters only to a caller that uses the entry again.

@@ -163,7 +163,7 @@ test("an incomplete end is left out and stays in the file, and other damage is r
   expect(await failureOf(read(garbled))).toContain("is damaged at byte 45");
   expect(await keysOf(garbled, { untilSecond: 200 })).toEqual({ a: "1" });
   expect(await failureOf(read(nodeWith(["MULTI; SET a 1", "SET b 2"])))).toContain("the file is truncated");
-  expect(await failureOf(read(nodeWith("TS.ADD a 1 1")))).toContain("the unknown command 'TS.ADD'");
+  expect(await failureOf(read(nodeWith("GRAPH.DELETE a")))).toContain("the unknown command 'GRAPH.DELETE'");
   rmSync(join(dir, "appendonlydir/appendonly.aof.manifest"));
   expect(await failureOf(read(dir))).toContain("but not its manifest");
 });

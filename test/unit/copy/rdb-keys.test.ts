@@ -159,7 +159,7 @@ describe("unsupported data", () => {
     );
     expect(read(file, chunkBytes).forms).toEqual({
       ft_index0: "a module's data outside the keyspace (type ft_index0)",
-      series: "a module's value (type TSDB-TYPE)",
+      series: "a time series in encoding 3 (type TSDB-TYPE)",
       first: "string",
       array0: "an array",
       array1: "an array",

@@ -35,7 +35,7 @@ export function cmsIncrby(): i32 {
   if (status != 0) return status;
   if (!beginArray(Args.count() / 2 - 1)) return REFUSED_OUT_OF_MEMORY;
   for (let i: u32 = 2; i < Args.count(); i += 2) {
-    parse(Args.ptr(i + 1), Args.length(i + 1));
+    if (!parse(Args.ptr(i + 1), Args.length(i + 1))) unreachable();
     const estimate = recordOf<Sketch>(entry).increment(Args.ptr(i), Args.length(i), parsedInteger);
     if (estimate == SATURATED) replyError("CMS: INCRBY overflow");
     else replyInteger(estimate);

@@ -73,7 +73,7 @@ test("SCRIPT LOAD and SCRIPT FLUSH, which Redis 6 logs, are applied", () => {
 });
 
 test.each([
-  ["an unknown command", aofOf(["SET", "a", "1"], ["TS.ADD", "b", "1", "1"])],
+  ["an unknown command", aofOf(["SET", "a", "1"], ["GRAPH.QUERY", "b", "CREATE ()"])],
   ["a JSON write in an unsupported format", aofOf(["JSON.SET", "doc", "$", "1", "FORMAT", "BSON"])],
   ["a JSON write with an unknown option", aofOf(["JSON.SET", "doc", "$", "1", "NEWER"])],
   ["a Bloom filter above the size limit", aofOf(["BF.RESERVE", "filter", "0.000001", "1000000000"])],
