@@ -1,8 +1,9 @@
 // An instance of the engine outside a node. It validates RDB values and converts them between encodings.
 import * as abi from "../../../assembly/abi.ts";
-import { engine } from "../../engine/exports.ts";
+import { RDB_PAYLOAD_FOOTER, RDB_TYPE_MODULE, RDB_VERSION } from "../../../assembly/rdb/format.ts";
+import { type EngineCommand, engine } from "../../engine/exports.ts";
 import type { IncomingValue } from "../../engine/incoming.ts";
-import { InnerRequests } from "../../engine/inner.ts";
+import { InnerRequests, type Word } from "../../engine/inner.ts";
 import { Keys } from "../../engine/keys.ts";
 import { Memory } from "../../engine/memory.ts";
 import { Rdb } from "../../engine/rdb.ts";
@@ -42,9 +43,22 @@ export class ValueEngine {
 
   /** Returns the idempotent ID that XADD … IDMPAUTO derives from an entry's fields and values. */
   contentId(fields: readonly Uint8Array[]): Uint8Array {
-    this.#requests ??= new InnerRequests(new RequestArena(this.memory));
-    this.#requests.run(engine.hashFields, fields, 0);
+    this.#run(engine.hashFields, fields, 0);
     return this.memory.copy(this.memory.result());
+  }
+
+  /** Returns the RDB value of a t-digest as it is after an estimate, which merges the buffer into the centroids. */
+  compressDigest(key: Uint8Array, value: Uint8Array): Uint8Array {
+    const estimate = (): void => this.#run(engine.tdigestQuantile, ["TDIGEST.QUANTILE", SCRATCH_KEY, "0"], 1);
+    const payload = this.convert(key, RDB_TYPE_MODULE, [value], RDB_VERSION, estimate)!;
+    return payload.subarray(1, -RDB_PAYLOAD_FOOTER);
+  }
+
+  /** Discards the reply. */
+  #run(command: EngineCommand, words: readonly Word[], keyAt: number): void {
+    this.#requests ??= new InnerRequests(new RequestArena(this.memory));
+    this.#requests.run(command, words, keyAt);
+    this.memory.wasm.resetReply();
   }
 
   /**
@@ -64,12 +78,14 @@ export class ValueEngine {
    * Returns a DUMP payload for a server that reads RDB versions up to `version`, or undefined if the value is an
    * empty collection.
    * @param blocks a complete value, split at element boundaries
+   * @param change called while the value is stored under SCRATCH_KEY
    */
   convert(
     key: Uint8Array,
     type: number,
     blocks: readonly Uint8Array[],
     version: number,
+    change?: () => void,
   ): Uint8Array | undefined {
     const { memory } = this;
     const value = this.open(key, type, true);
@@ -85,6 +101,7 @@ export class ValueEngine {
     memory.setU32(abi.STATE_COMPAT_8, 1);
     memory.database = SCRATCH_DATABASE;
     try {
+      change?.();
       return this.rdb.dumpFor(version, SCRATCH_DATABASE, SCRATCH_KEY);
     } finally {
       this.keys.delete(SCRATCH_KEY);

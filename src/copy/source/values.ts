@@ -83,7 +83,7 @@ export class ValueDecoder extends ValueEngine {
    * released. All other payloads have version 10. Default: 10, which every supported server reads.
    */
   streamVersion: number = RDB_VERSION;
-  /** False to pass a t-digest on without the order of its buffer, which only slotmesh reads. Default: true. */
+  /** False to compress a t-digest before it is passed on, because only slotmesh reads a buffer. Default: true. */
   keepsDigestBuffers = true;
   readonly #payloads = new PayloadBuilder(this.rdb);
   /** By name: the module types that a master of the target lacks. */
@@ -173,15 +173,15 @@ export class ValueDecoder extends ValueEngine {
   #modulePayload(key: Uint8Array, bytes: Uint8Array): Uint8Array[] {
     if (this.rdb.isNewerModuleForm(moduleIdOf(bytes)!))
       return [this.convert(key, RDB_TYPE_MODULE, [bytes], RDB_VERSION)!];
+    if (!this.keepsDigestBuffers && moduleTypeName(bytes) === T_DIGEST_TYPE.name) {
+      // A compression leaves a single observation in the buffer.
+      const plain = withWholeWeights(this.compressDigest(key, bytes));
+      return this.#payloads.build(RDB_TYPE_MODULE, [plain], RDB_VERSION);
+    }
     const value = this.open(key, RDB_TYPE_MODULE, true);
     value.feed(bytes);
     value.abandon();
-    const dropsBuffer = !this.keepsDigestBuffers && moduleTypeName(bytes) === T_DIGEST_TYPE.name;
-    return this.#payloads.build(
-      RDB_TYPE_MODULE,
-      [dropsBuffer ? withWholeWeights(bytes) : bytes],
-      RDB_VERSION,
-    );
+    return this.#payloads.build(RDB_TYPE_MODULE, [bytes], RDB_VERSION);
   }
 
   #stream(key: SourceKey, type: number, sink: KeySink): RdbValue {

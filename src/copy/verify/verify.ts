@@ -32,7 +32,7 @@ export async function verify(
   const startedAtMs = monotonicMs();
   ui.interruptMessage = () => "The comparison is incomplete. Nothing was changed.";
   const decoder = new ValueDecoder(new StreamSplitter());
-  // A copy in Redis has the same observations, but no buffer.
+  // A read compresses a t-digest on one side only, and a copy in Redis has no buffer.
   decoder.keepsDigestBuffers = false;
   if (selection.options.skipsUnsupported === true && "server" in b)
     await decoder.excludeTypesMissingIn(await surveyDeployment(b.server, { allowsUnassigned: true }));

@@ -152,6 +152,17 @@ test.each([...METHODS])("import with %s copies every type and follows its writes
   await expectCopied();
 });
 
+test.each([...METHODS])(
+  "verify accepts a t-digest that was read during an import with %s",
+  async (method) => {
+    const following = new Following(source, cluster, { method });
+    await following.copied();
+    await run(source, ["TDIGEST.QUANTILE digest 0.5"]);
+    await following.finish();
+    await expectCopied();
+  },
+);
+
 describe("a rule that cannot work on the target", () => {
   const WARNING = "The compaction rule from other to daily is lost, because ";
   const SEPARATED = {
@@ -230,7 +241,7 @@ test.skipIf(!hasReferenceServer())("a target without the types gets none of them
 test("a t-digest reaches another product with whole weights, and verify accepts that copy", async () => {
   await runImport(source, cluster);
   const deployment = await surveyDeployment(cluster.target);
-  const unmergedAfterCopyTo = async (product: "slotmesh" | "Redis"): Promise<Plain> => {
+  const unmergedAfterCopyTo = async (product: "slotmesh" | "Redis", observations = 900): Promise<Plain> => {
     const decoder = new ValueDecoder();
     await decoder.adaptTo({
       ...deployment,
@@ -244,9 +255,13 @@ test("a t-digest reaches another product with whole weights, and verify accepts 
     await cluster.client.must("RESTORE", "digest", 0, Buffer.concat(copied), "REPLACE");
     expect(await compare()).toMatchObject({ ok: true });
     const info = (await cluster.client.must("TDIGEST.INFO", "digest")) as Plain[];
-    expect(info[info.indexOf("Observations") + 1]).toBe(900);
+    expect(info[info.indexOf("Observations") + 1]).toBe(observations);
     return info[info.indexOf("Unmerged nodes") + 1]!;
   };
   expect(await unmergedAfterCopyTo("slotmesh")).toBeGreaterThan(0);
   expect(await unmergedAfterCopyTo("Redis")).toBe(0);
+  const estimate = ["TDIGEST.QUANTILE digest 0.1 0.5 0.9"];
+  expect(await run(cluster, estimate)).toEqual(await run(source, estimate));
+  await run(source, ["TDIGEST.RESET digest", "TDIGEST.ADD digest 7"]);
+  expect(await unmergedAfterCopyTo("Redis", 1)).toBe(0);
 });
