@@ -163,6 +163,14 @@ test.each([...METHODS])(
   },
 );
 
+test("an import follows a merge across slots, which compresses its source", async () => {
+  const following = new Following(source, cluster, { method: "psync" });
+  await following.copied();
+  await run(source, ["TDIGEST.MERGE sum 1 digest", "TDIGEST.ADD digest 1 2 3"]);
+  await following.finish();
+  await expectCopied();
+});
+
 describe("a rule that cannot work on the target", () => {
   const WARNING = "The compaction rule from other to daily is lost, because ";
   const SEPARATED = {

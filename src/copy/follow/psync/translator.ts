@@ -152,7 +152,8 @@ export class Translator {
   #keysOf(row: Row, args: Args): Record<"keys" | "inputs" | "outputs", Uint8Array[]> {
     const found = this.#found;
     const keys = Array.from({ length: found.count }, (_, n) => args.view(found.position(n)));
-    const outputs = keys.filter((_, n) => !found.flags(n).includes("RO"));
+    // A merge compresses its sources, which affects their later estimates.
+    const outputs = keys.filter((_, n) => row.fullName === "tdigest.merge" || !found.flags(n).includes("RO"));
     // The key flags ignore the condition of SETNX, and the options of SET that read the key, such as XX and KEEPTTL.
     const reads = (n: number): boolean =>
       row.fullName === "set"
