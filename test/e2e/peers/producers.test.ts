@@ -153,3 +153,16 @@ test.skipIf(!hasPeer("redis")).each([
   ]);
   expect(await target!.client.must("XLEN", "s")).toBe(4);
 });
+
+test("a retry whose entry has been deleted does not make an import copy the stream again", async () => {
+  const [source, target] = await Promise.all([startDeployment(scope), startDeployment(scope)]);
+  const ids = await produce(source.client, "deleted");
+  await source.client.must("XDEL", "s", ...ids.map(String));
+  const following = new Following(source, target, { method: "psync" });
+  await following.copied();
+  await source.client.must("CONFIG", "RESETSTAT");
+  await produce(source.client, "deleted");
+  await following.finish();
+  expect(await source.client.must("INFO", "commandstats")).not.toContain("cmdstat_dump");
+  expect(await produce(target.client, "deleted")).toEqual(ids);
+});

@@ -5,7 +5,7 @@
 // expired on the target. A recopied key is ahead of the stream, so its commands up to that point are skipped.
 import { EXEC, MULTI } from "../../../log/record-stream.ts";
 import { joinBytes } from "../../../resp/copies.ts";
-import { ID_TOO_SMALL, ReplyError } from "../../../resp/errors.ts";
+import { ID_TOO_SMALL, IDMP_NO_ENTRY, ReplyError } from "../../../resp/errors.ts";
 import type { ReplyValue } from "../../../resp/reply-reader.ts";
 import type { TargetWriter } from "../../target/writer.ts";
 import type { FollowOptions } from "../model.ts";
@@ -35,9 +35,14 @@ interface Sent {
 const hasError = (reply: ReplyValue | undefined): boolean =>
   reply instanceof ReplyError || (Array.isArray(reply) && reply.some((item) => item instanceof ReplyError));
 
-/** A slotmesh master propagates a producer's retry with the ID of the original entry, which the target rejects. */
+/**
+ * A slotmesh master propagates a producer's retry with the ID of the original entry, so the target rejects the XADD. It
+ * also rejects the XIDMPRECORD if the entry has been deleted or trimmed since.
+ */
+const RETRY_ERRORS = new Set([ID_TOO_SMALL.message, IDMP_NO_ENTRY.message]);
+
 const isRejectedRetry = ({ effect }: Replay, reply: ReplyValue | undefined): boolean =>
-  effect === "idempotent" && reply instanceof ReplyError && reply.message === ID_TOO_SMALL.message;
+  effect === "idempotent" && reply instanceof ReplyError && RETRY_ERRORS.has(reply.message);
 
 export class Applier {
   readonly diverged = new DivergedKeys();
