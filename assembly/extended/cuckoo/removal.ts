@@ -29,8 +29,8 @@ export function compact(filter: Filter, isThorough: bool): void {
   for (let index = filter.count - 1; index > 0; index--) {
     const subFilter = filter.subFilter(index);
     let isEmpty = true;
-    for (let at: u32 = 0, end = filter.bytesOf(index); at < end; at++) {
-      if (<u32>load<u8>(subFilter + at) == EMPTY) continue;
+    const end = filter.bytesOf(index);
+    for (let at = nextUsedSlot(subFilter, 0, end); at < end; at = nextUsedSlot(subFilter, at + 1, end)) {
       if (budget <= 0) return;
       const target = moveToOlder(filter, index, at);
       budget -= 2 * filter.bucketSize * min(target + 1, index);
@@ -39,6 +39,14 @@ export function compact(filter: Filter, isThorough: bool): void {
     if (isEmpty && index == filter.count - 1) filter.pop();
     if (!isEmpty && !isThorough) return;
   }
+}
+
+/** Returns `end` if no slot from `from` on is used. The budget does not count empty slots, so 16 are tested at once. */
+function nextUsedSlot(subFilter: usize, from: u32, end: u32): u32 {
+  let at = from;
+  while (at + 16 <= end && !v128.any_true(v128.load(subFilter + at))) at += 16;
+  while (at < end && <u32>load<u8>(subFilter + at) == EMPTY) at++;
+  return at;
 }
 
 /** Returns the sub-filter that contains the fingerprint afterwards. An older one has no more buckets than its own. */
