@@ -27,6 +27,7 @@ import { Listpack } from "../formats/listpack";
 import { sizeOf } from "../heap/heap";
 import { assertBlock } from "./checkheap";
 import { checkListpack } from "./checklistpack";
+import { checkCells } from "./checkzset";
 
 let lastMs: u64 = 0;
 let lastSeq: u64 = 0;
@@ -173,9 +174,10 @@ function checkPending(stream: usize, group: usize, cell: usize): void {
 
 function checkProducers(state: Idempotence): void {
   assertBlock(changetype<usize>(state));
-  checkNames(state.producers);
-  for (let i: u32 = 0; i < Names.count(state.producers); i++) {
+  checkCells(state.producers, state.producerCount);
+  for (let i: u32 = 0; i < state.producerCount; i++) {
     const producer = state.producerAt(i);
+    assertBlock(producer.item);
     checkNames(producer.messages);
     let linked: u32 = 0;
     for (let at: Message | null = producer.oldest; at != null; at = at!.next) linked++;

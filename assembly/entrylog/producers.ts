@@ -1,24 +1,22 @@
 // The state with which a stream deduplicates XADD … IDMP. Only a stream that has used the feature has this
 // state. A producer is identified by its producer ID (pid), and each of its messages by an idempotent ID (iid).
 //
-//   state     | producers: names, 8 bytes | duration u32 | max size u32 | added u64 | duplicates u64 | sweep u32 |
-//   producer  | name length u32 | name offset u32 | messages: names, 8 bytes | oldest u32 | newest u32 | pid |
+//   state     | producers: tree, 8 bytes | duration u32 | max size u32 | added u64 | duplicates u64 | sweep u32 |
+//   producer  | messages: names, 8 bytes | oldest u32 | newest u32 | item u32 |
 //   message   | name length u32 | name offset u32 | entry ID, 16 bytes | next newer message u32 | iid |
+//
+// A producer is the payload of an item (table/item.ts) whose key is the pid. The number of producers has no limit, so
+// a B+tree orders the items, all with the score 0.
 //
 // A producer's messages expire oldest first, by the time in their entry IDs. Expiry is therefore not propagated.
 // Only writes free expired messages, because a snapshot may be saving the stream during a read.
 import { STATE_NOW_MS, STATE_STREAM_IDMP_DURATION, STATE_STREAM_IDMP_MAXSIZE } from "../abi";
 import { alloc, free, sizeOf } from "../heap/heap";
-import {
-  Name,
-  Names,
-  findName,
-  insertName,
-  nameIndex,
-  removeLastName,
-  removeNameAt,
-  seekNamesEnd,
-} from "./names";
+import { Item, createItem } from "../table/item";
+import { Leaf } from "../tree/node";
+import { foundCell, foundLeaf, searchLex, seekRank } from "../tree/search";
+import { countCells, insertCell, removeCell, treeBytes } from "../tree/tree";
+import { Name, Names, findName, insertName, nameIndex, removeLastName, removeNameAt } from "./names";
 import { Stream } from "./stream";
 
 /** The greatest IDMP-DURATION and IDMP-MAXSIZE that Redis accepts. */
@@ -55,13 +53,18 @@ export class Message {
 
 @unmanaged
 export class Producer {
-  nameHeader: u64;
   messagesHeader: u64;
   oldest: Message | null;
   newest: Message | null;
+  /** The heap block that contains the pid and this record. */
+  item: usize;
+
+  @inline static of(item: usize): Producer {
+    return changetype<Producer>(Item.payload(item));
+  }
 
   @inline get messages(): usize {
-    return changetype<usize>(this) + offsetof<Producer>("messagesHeader");
+    return changetype<usize>(this);
   }
 
   find(iid: usize, length: u32): Message | null {
@@ -129,17 +132,44 @@ export class Idempotence {
     return changetype<usize>(this);
   }
 
-  @inline producerAt(index: u32): Producer {
-    return changetype<Producer>(Names.at(this.producers, index));
+  @inline get producerCount(): u32 {
+    return countCells(this.producers);
+  }
+
+  producerAt(index: u32): Producer {
+    seekRank(this.producers, index);
+    return Producer.of(Leaf.item(foundLeaf, foundCell));
   }
 
   find(pid: usize, length: u32): Producer | null {
-    return changetype<Producer | null>(findName(this.producers, pid, length));
+    if (searchLex(this.producers, pid, length, true) == 0) return null;
+    const item = Leaf.item(foundLeaf, foundCell - 1);
+    return Item.hasKey(item, pid, length) ? Producer.of(item) : null;
   }
 
-  /** Must directly follow a failed `find`, or `seekNamesEnd`. Returns null if out of memory. */
+  /** Returns true if the pid sorts after those of all producers. */
+  isAfterAll(pid: usize, length: u32): bool {
+    return searchLex(this.producers, pid, length, false) == this.producerCount;
+  }
+
+  /** Adds a producer whose pid is new. Returns null, with no change, if out of memory. */
   insert(pid: usize, length: u32): Producer | null {
-    return changetype<Producer | null>(insertName(this.producers, pid, length, offsetof<Producer>()));
+    const item = createItem(pid, length, offsetof<Producer>());
+    if (item == 0) return null;
+    if (!insertCell(this.producers, 0, item)) {
+      free(item);
+      return null;
+    }
+    memory.fill(Item.payload(item), 0, offsetof<Producer>());
+    const producer = Producer.of(item);
+    producer.item = item;
+    return producer;
+  }
+
+  /** Frees a producer that has no messages. */
+  remove(producer: Producer): void {
+    removeCell(this.producers, 0, producer.item);
+    free(producer.item);
   }
 
   /** Returns true if a message whose entry ID has the time `ms` has expired. */
@@ -162,11 +192,11 @@ export class Idempotence {
 
   /** Frees the expired messages of the next few producers, so that producers that have left are freed too. */
   sweep(): void {
-    for (let left = min(SWEPT_PRODUCERS, Names.count(this.producers)); left != 0; left--) {
-      if (this.sweepAt >= Names.count(this.producers)) this.sweepAt = 0;
+    for (let left = min(SWEPT_PRODUCERS, this.producerCount); left != 0; left--) {
+      if (this.sweepAt >= this.producerCount) this.sweepAt = 0;
       const producer = this.producerAt(this.sweepAt);
       this.removeExpired(producer);
-      if (producer.oldest == null) removeNameAt(this.producers, this.sweepAt);
+      if (producer.oldest == null) this.remove(producer);
       else this.sweepAt++;
     }
   }
@@ -174,9 +204,10 @@ export class Idempotence {
   /** Frees about `budget` heap blocks. Returns the remaining budget; a positive result means that no producer is left. */
   releaseProducers(budget: i32): i32 {
     let left = budget;
-    for (; left > 0 && Names.count(this.producers) != 0; left--) {
-      const messages = this.producerAt(Names.count(this.producers) - 1).messages;
-      removeLastName(Names.count(messages) != 0 ? messages : this.producers);
+    for (; left > 0 && this.producerCount != 0; left--) {
+      const producer = this.producerAt(this.producerCount - 1);
+      for (; left > 0 && Names.count(producer.messages) != 0; left--) removeLastName(producer.messages);
+      if (left > 0) this.remove(producer);
     }
     return left;
   }
@@ -197,7 +228,7 @@ export function releaseIdempotence(stream: usize, budget: i32): i32 {
 /** Frees a state that has only the default settings, so that the stream costs and saves as one without the feature. */
 export function releaseIfUnused(stream: usize): void {
   const state = Idempotence.of(stream);
-  if (state == null || Names.count(state.producers) != 0 || (state.added | state.duplicates) != 0) return;
+  if (state == null || state.producerCount != 0 || (state.added | state.duplicates) != 0) return;
   if (state.durationSeconds != defaultDurationSeconds() || state.maxMessages != defaultMaxMessages()) return;
   const left = releaseIdempotence(stream, 1);
   assert(left > 0, "a state without producers needs no budget");
@@ -211,14 +242,13 @@ export function copyIdempotence(from: usize, to: usize): bool {
   if (copy == null) return false;
   memory.copy(changetype<usize>(copy), changetype<usize>(state), offsetof<Idempotence>());
   copy.producersHeader = 0;
-  for (let i: u32 = 0; i < Names.count(state.producers); i++)
+  for (let i: u32 = 0, count = state.producerCount; i < count; i++)
     if (!copyProducer(state.producerAt(i), copy)) return false;
   return true;
 }
 
 function copyProducer(from: Producer, to: Idempotence): bool {
-  seekNamesEnd(to.producers);
-  const producer = to.insert(Name.ptr(changetype<usize>(from)), Name.length(changetype<usize>(from)));
+  const producer = to.insert(Item.key(from.item), Item.keyLength(from.item));
   if (producer == null) return false;
   for (let at: Message | null = from.oldest; at != null; at = at!.next) {
     const block = changetype<usize>(at);
@@ -234,12 +264,15 @@ function copyProducer(from: Producer, to: Idempotence): bool {
 export function idempotenceBytes(stream: usize, samples: u32): f64 {
   const state = Idempotence.of(stream);
   if (state == null) return 0;
-  const count = Names.count(state.producers);
+  const count = state.producerCount;
   const sampled = samples == 0 ? count : min(samples, count);
-  let messageBytes: f64 = 0;
-  for (let i: u32 = 0; i < sampled; i++) messageBytes += namesBytes(state.producerAt(i).messages, samples);
-  const ownBytes = <f64>sizeOf(changetype<usize>(state)) + namesBytes(state.producers, samples);
-  return count == 0 ? ownBytes : ownBytes + (messageBytes * count) / sampled;
+  let sampledBytes: f64 = 0;
+  for (let i: u32 = 0; i < sampled; i++) {
+    const producer = state.producerAt(i);
+    sampledBytes += <f64>sizeOf(producer.item) + namesBytes(producer.messages, samples);
+  }
+  const ownBytes = <f64>sizeOf(changetype<usize>(state)) + treeBytes(state.producers);
+  return count == 0 ? ownBytes : ownBytes + (sampledBytes * count) / sampled;
 }
 
 function namesBytes(names: usize, samples: u32): f64 {

@@ -21,7 +21,6 @@ import { parse, parsedInteger } from "../base/integers";
 import { isReplayed } from "../base/replay";
 import { hashHigh, xxh128 } from "../base/xxh128";
 import { seekEntry } from "../entrylog/cursor";
-import { nameIndex, removeNameAt } from "../entrylog/names";
 import {
   Idempotence,
   MAX_DURATION_SECONDS,
@@ -106,7 +105,7 @@ export abstract class Submission {
     const state = Idempotence.of(stream)!;
     if (Submission.reserved != null) Submission.producer!.remove(Submission.reserved!);
     const producer = state.find(Args.ptr(Submission.pidAt), Args.length(Submission.pidAt));
-    if (producer != null && producer.oldest == null) removeNameAt(state.producers, nameIndex);
+    if (producer != null && producer.oldest == null) state.remove(producer);
     releaseIfUnused(stream);
   }
 

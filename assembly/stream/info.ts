@@ -253,7 +253,7 @@ function replyCommonFields(moreFields: u32): void {
 function replyIdempotence(state: Idempotence | null): void {
   let producers: u32 = 0;
   let messages: u32 = 0;
-  for (let i: u32 = 0; state != null && i < Names.count(state.producers); i++) {
+  for (let i: u32 = 0; state != null && i < state.producerCount; i++) {
     const live = state.countLive(state.producerAt(i));
     producers += u32(live != 0);
     messages += live;

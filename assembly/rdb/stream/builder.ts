@@ -404,7 +404,8 @@ function readSettings(state: usize, stream: usize, isKept: bool): bool {
 function readProducer(state: usize, idempotence: Idempotence | null): bool {
   if (!readString(0) || !readCount()) return false;
   if (idempotence != null) {
-    seekNamesEnd(idempotence.producers);
+    // Redis writes the producers in order, and `readMessage` relies on that.
+    if (!idempotence.isAfterAll(stringRead, stringReadLength)) return failCorrupt();
     if (idempotence.insert(stringRead, stringReadLength) == null) return failOutOfMemory();
   }
   LoadState.setConsumers(state, LoadState.consumers(state) - 1);
@@ -416,7 +417,7 @@ function readProducer(state: usize, idempotence: Idempotence | null): bool {
 function readMessage(idempotence: Idempotence | null): bool {
   if (!readString(0) || !readLongId()) return false;
   if (idempotence == null) return true;
-  const producer = idempotence.producerAt(Names.count(idempotence.producers) - 1);
+  const producer = idempotence.producerAt(idempotence.producerCount - 1);
   if (producer.oldest == null && idempotence.hasExpired(ms)) return true;
   if (producer.find(stringRead, stringReadLength) != null) return failCorrupt();
   const message = producer.insert(stringRead, stringReadLength);
@@ -434,7 +435,6 @@ function readCounters(state: usize, stream: usize): bool {
   if (idempotence == null) return true;
   idempotence.added = added;
   idempotence.duplicates = lengthRead;
-  if (!finishNames(idempotence.producers)) return false;
   releaseIfUnused(stream);
   return true;
 }

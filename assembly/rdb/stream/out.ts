@@ -23,6 +23,7 @@ import { Name, Names } from "../../entrylog/names";
 import { Idempotence, defaultDurationSeconds, defaultMaxMessages } from "../../entrylog/producers";
 import { Consumer, Group, NEVER_ACTIVE, Pending, Stream } from "../../entrylog/stream";
 import { Listpack } from "../../formats/listpack";
+import { Item } from "../../table/item";
 import { RDB_TYPE_STREAM_2, RDB_TYPE_STREAM_4, RDB_TYPE_STREAM_5 } from "../format";
 import { LongText, writeText } from "../text";
 import { Out, reserve, writeLong, writeString } from "../write";
@@ -325,7 +326,7 @@ function beginProducers(): bool {
   const state = Idempotence.of(stream);
   writeLong(state == null ? defaultDurationSeconds() : state.durationSeconds);
   writeLong(state == null ? defaultMaxMessages() : state.maxMessages);
-  writeLong(state == null ? 0 : Names.count(state.producers));
+  writeLong(state == null ? 0 : state.producerCount);
   return goToProducer(0);
 }
 
@@ -334,7 +335,7 @@ function goToProducer(index: u32): bool {
   const state = Idempotence.of(stream);
   group = index;
   consumer = 0;
-  phase = state != null && index < Names.count(state.producers) ? PRODUCER : DONE;
+  phase = state != null && index < state.producerCount ? PRODUCER : DONE;
   if (phase != DONE) return true;
   if (!reserve(HEAD_ROOM)) return false;
   writeLong(state == null ? 0 : state.added);
@@ -346,7 +347,8 @@ function goToProducer(index: u32): bool {
 function writeProducer(budget: u32): bool {
   const producer = Idempotence.of(stream)!.producerAt(group);
   if (consumer == 0) {
-    if (!writeName(changetype<usize>(producer))) return false;
+    if (!writeString(Item.key(producer.item), Item.keyLength(producer.item)) || !reserve(HEAD_ROOM))
+      return false;
     writeLong(Names.count(producer.messages));
   }
   let message = producer.oldest;

@@ -130,6 +130,26 @@ test("later writes free the producers that have left", () => {
   expect(before - usage()).toBeGreaterThan(300 * 500);
 });
 
+test("thousands of producers survive COPY and RESTORE, and are freed in steps", () =>
+  seeded((random) => {
+    const engine = newEngine();
+    const pids = Array.from({ length: 4000 }, (_, i) =>
+      `${random.below(1e9)}-${i}`.padEnd(random.below(300)),
+    );
+    const addAll = (key: string): Plain[] =>
+      pids.map((pid) => call(engine, "XADD", key, "IDMP", pid, "i", "MAXLEN", 1, "*", "f", "v"));
+    const fillAndFlush = (): number => {
+      const ids = addAll("s");
+      engine.must("COPY", "s", "{s}copy");
+      engine.must("RESTORE", "s", 0, dump(engine), "REPLACE");
+      expect(infoOf(engine)["pids-tracked"]).toBe(pids.length);
+      expect([addAll("s"), addAll("{s}copy")]).toEqual([ids, ids]);
+      return usedAfterFlush(engine);
+    };
+    // The first pass also grows buffers that the engine keeps.
+    expect(fillAndFlush()).toBe(fillAndFlush());
+  }));
+
 function withProducers(): InProcess {
   const engine = newEngine();
   for (const [pid, iid] of ["pi", "pj", "qi", "7j"])
