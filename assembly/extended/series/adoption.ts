@@ -9,7 +9,7 @@ import { MAX_TIME, Samples } from "./samples";
 import { Series } from "./series";
 
 /** A sample has at least two bits, and fewer than this many. */
-const MAX_SAMPLE_BITS: u32 = 160;
+export const MAX_SAMPLE_BITS: u32 = 160;
 
 /** @param draft has the declared count and used bits. For compressed data, it also has the first sample and the last time. */
 export function adoptChunk(series: Series, draft: Chunk, data: usize, length: u32): i32 {

@@ -6,7 +6,7 @@ import { alloc, free, resize, sizeOf } from "../../heap/heap";
 import { RDB_PAYLOAD_DAMAGED } from "../../rdb/format";
 import { Field } from "../../rdb/module/field";
 import { refuse } from "../../wire/refusal";
-import { adoptChunk } from "./adoption";
+import { MAX_SAMPLE_BITS, adoptChunk } from "./adoption";
 import { Block } from "./block";
 import { Chunk, SAMPLE_BYTES } from "./chunk";
 import {
@@ -35,6 +35,8 @@ import { Aggregator, SCALE, Summary } from "./summary";
 
 /** A late sample can make a chunk exceed its size. */
 const MAX_CHUNK_BYTES: u32 = 2 * MAX_CHUNK_SIZE;
+/** Only this bounds a compressed chunk, because one change can lengthen the codes of all later samples. */
+const MAX_COMPRESSED_SAMPLES: u32 = MAX_CHUNK_BYTES * 4;
 
 export function loadField(series: Series, cursor: Cursor): i32 {
   if (cursor.section == Section.End) return finish(series, cursor);
@@ -202,14 +204,14 @@ function loadChunkField(draft: Chunk, isPlain: bool, field: i32): bool {
   if (field == (isPlain ? PlainField.Count : ChunkField.Count)) {
     draft.count = <u32>value;
     draft.usedBits = <u32>value * SAMPLE_BYTES * 8;
-    return value <= (isPlain ? MAX_CHUNK_BYTES / SAMPLE_BYTES : MAX_CHUNK_BYTES * 4);
+    return value <= (isPlain ? MAX_CHUNK_BYTES / SAMPLE_BYTES : MAX_COMPRESSED_SAMPLES);
   }
   if (isPlain) return true;
   if (field == ChunkField.UsedBits) draft.usedBits = <u32>value;
   else if (field == ChunkField.FirstValue) draft.firstValue = reinterpret<f64>(value);
   else if (field == ChunkField.FirstTime) draft.firstTime = value;
   else if (field == ChunkField.LastTime) draft.lastTime = value;
-  return field != ChunkField.UsedBits || value <= MAX_CHUNK_BYTES * 8;
+  return field != ChunkField.UsedBits || value <= MAX_COMPRESSED_SAMPLES * MAX_SAMPLE_BITS;
 }
 
 function finish(series: Series, cursor: Cursor): i32 {

@@ -271,3 +271,17 @@ test.each([
     ]);
   },
 );
+
+test("a chunk that one late sample has made three times as large can be loaded", () => {
+  const engine = new SeriesEngine();
+  engine.create("k", "CHUNK_SIZE 1048576");
+  for (let from = 0; from < 1_250_000; from += 50_000)
+    engine.must(
+      "TS.MADD",
+      ...Array.from({ length: 50_000 }, (_, i) => ["k", 2 * (from + i), 2 + (i % 2)]).flat(),
+    );
+  // All later values reuse the window of this one, and take 13 bits instead of 3.
+  engine.must("TS.MADD", "k", 5, 2 + 2 ** -10);
+  expect(engine.reply("RESTORE", "copy", 0, engine.dump("k"))).toBe("OK");
+  expect(engine.range("copy", "- + AGGREGATION count 9999999")).toEqual([[0, 1_250_001]]);
+});
