@@ -285,3 +285,25 @@ test("a chunk that one late sample has made three times as large can be loaded",
   expect(engine.reply("RESTORE", "copy", 0, engine.dump("k"))).toBe("OK");
   expect(engine.range("copy", "- + AGGREGATION count 9999999")).toEqual([[0, 1_250_001]]);
 });
+
+test.each([
+  ["hidden", "RETENTION 50", false],
+  ["freed", "RETENTION 1000 CHUNK_SIZE 48 UNCOMPRESSED", false],
+  ["still stored", "RETENTION 1000", true],
+])(
+  "TS.DEL of the last bucket keeps the sum of the previous one, whose expired samples are %s",
+  (_, options, isDeleted) => {
+    const engine = new SeriesEngine();
+    engine.create("k", options);
+    engine.create("d");
+    engine.link("k", "d", "sum", 1000);
+    const lastTime = options === "RETENTION 50" ? 1000 : 1500;
+    for (let time = 0; time <= lastTime; time += 10) engine.must("TS.MADD", "k", time, 1);
+    const before = engine.digest("k");
+    const reply = engine.reply("TS.DEL", "k", 1000, "+");
+    if (isDeleted) expect(reply).toBe(51);
+    else expect([reply, engine.digest("k")]).toEqual([expect.stringContaining("retention period"), before]);
+    engine.must("TS.MADD", "k", 1600, 1);
+    expect(engine.range("d")).toEqual([[0, 100]]);
+  },
+);

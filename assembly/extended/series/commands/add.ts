@@ -38,7 +38,7 @@ import {
   policyAt,
   timeAt,
 } from "./arguments";
-import { CROSS_SLOT_RULE, DUPLICATE, EXPIRED_TIME, NOT_A_SERIES, refuseKey } from "./errors";
+import { CROSS_SLOT_RULE, DUPLICATE, EXPIRED_BUCKET, EXPIRED_TIME, NOT_A_SERIES, refuseKey } from "./errors";
 import { defaultPolicy } from "./settings";
 
 const MAX_ERROR_BYTES: u32 = 256;
@@ -224,15 +224,18 @@ export function tsDel(): i32 {
   const series = Series.of(entry);
   if (series == null) return refuseKey(entry);
   if (hasCrossSlotRule(series)) return refuse(CROSS_SLOT_RULE);
-  if (!isReplayed() && touchesExpiredBucket(series, from))
-    return refuse(
-      "ERR TSDB: When a series has compactions, deleting samples or compaction buckets beyond the series retention period is not possible",
-    );
+  if (!isReplayed() && touchesExpiredBucket(series, from, series.samples.minTime()))
+    return refuse(EXPIRED_BUCKET);
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const count = series.samples.count;
   const end = count == 0 ? to : min(to, series.samples.last().time);
+  const minTime = series.samples.minTime();
   let isDone = removeSamples(series, from, end);
   const removed = count - series.samples.count;
+  if (isDone && removed > 0 && !isReplayed() && reopensExpiredBucket(series, minTime)) {
+    Journal.end(false);
+    return refuse(EXPIRED_BUCKET);
+  }
   if (isDone && removed > 0)
     isDone = applyRules(series, Change.Other, from, end) && Journal.notify(EVENT_TS_DEL, entry);
   Journal.end(isDone && removed > 0);
@@ -243,11 +246,22 @@ export function tsDel(): i32 {
 }
 
 /** A bucket that has lost samples to the retention cannot be computed again. */
-function touchesExpiredBucket(series: Series, from: u64): bool {
+function touchesExpiredBucket(series: Series, from: u64, minTime: u64): bool {
   for (let rule = series.rules; rule != null; rule = rule!.next)
-    if (rule.buckets().startOf(from) < series.samples.minTime() && destinationOf(series, rule, true) != 0)
-      return true;
+    if (rule.buckets().startOf(from) < minTime && destinationOf(series, rule, true) != 0) return true;
   return false;
+}
+
+/**
+ * Call after a deletion, which opens the bucket of the last remaining sample. Samples that had expired count again if
+ * they are still stored and within the retention of that sample.
+ * @param minTime the oldest time that had not expired before the deletion
+ */
+function reopensExpiredBucket(series: Series, minTime: u64): bool {
+  const samples = series.samples;
+  if (samples.length == 0) return false;
+  const intactFrom = min(minTime, max(samples.minTime(), samples.chunk(0).firstTime));
+  return touchesExpiredBucket(series, samples.last().time, intactFrom);
 }
 
 /** Starts the propagated form of the request, which has `count` arguments. Returns false if out of memory. */

@@ -4,6 +4,8 @@ import { refuse } from "../../../wire/refusal";
 export const INVALID_VALUE = "ERR TSDB: invalid value";
 export const NOT_A_SERIES = "ERR TSDB: the key is not a TSDB key";
 export const EXPIRED_TIME = "ERR TSDB: Timestamp is older than retention";
+export const EXPIRED_BUCKET =
+  "ERR TSDB: When a series has compactions, deleting samples or compaction buckets beyond the series retention period is not possible";
 export const DUPLICATE =
   "ERR TSDB: Error at upsert, update is not supported when DUPLICATE_POLICY is set to BLOCK mode, or either current or new value is NaN and DUPLICATE_POLICY is MAX/MIN/SUM";
 export const CROSS_SLOT_RULE =
