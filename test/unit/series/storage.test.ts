@@ -307,3 +307,19 @@ test.each([
     expect(engine.range("d")).toEqual([[0, 100]]);
   },
 );
+
+test("after a longer retention, a rule gives the same result whether or not it was saved and loaded", () => {
+  const engine = new SeriesEngine();
+  const [kept, loaded] = [false, true].map((isLoaded) => {
+    engine.must("FLUSHALL");
+    engine.create("k", "RETENTION 50 CHUNK_SIZE 48");
+    engine.create("d");
+    engine.link("k", "d", "sum", 1000);
+    engine.must("TS.MADD", ...samplesOf("k", 100));
+    engine.store.alter(engine.entry("k"), { retentionMs: 0n });
+    if (isLoaded) engine.must("RESTORE", "k", 0, engine.dump("k"), "REPLACE");
+    engine.must("TS.MADD", "k", 990, 1);
+    return engine.range("d", "- + LATEST");
+  });
+  expect(loaded).toEqual(kept!);
+});

@@ -59,10 +59,17 @@ export function seriesConfigure(
     series.head.free();
     series.head = head;
   }
-  if (retention >= 0) series.samples.retention = retention;
+  if (retention >= 0) setRetention(series, retention);
   if (chunkBytes >= 0) series.chunkBytes = chunkBytes;
   if (policy >= 0) series.policy = <u8>policy;
   if (ignoredTime >= 0) series.ignoredTime = ignoredTime;
   if (ignoredValue >= 0) series.ignoredValue = ignoredValue;
   return 1;
+}
+
+function setRetention(series: Series, retention: u64): void {
+  // A longer retention hides that an open bucket has lost samples. Its rule must then act like a loaded one.
+  for (let rule = series.rules; rule != null; rule = rule!.next)
+    if (rule.start < series.samples.minTime()) rule.isComplete = false;
+  series.samples.retention = retention;
 }
