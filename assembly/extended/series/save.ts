@@ -124,7 +124,7 @@ function saveTwa(rule: Rule, field: TwaField): void {
   else if (field == TwaField.PreviousValue) Field.setDouble(isNaN(summary.last) ? 0 : summary.last);
   else if (field == TwaField.BucketStart) Field.setInteger(start);
   else if (field == TwaField.BucketEnd) Field.setInteger(rule.buckets().endOf(start));
-  else if (field == TwaField.FirstTime) Field.setInteger(summary.lineFrom);
+  else if (field == TwaField.FirstTime) Field.setInteger(summary.count == 0 ? start : summary.lineFrom);
   else if (field == TwaField.IsFirstBucket) Field.setInteger(u64(isNaN(summary.last)));
   else Field.setInteger(field == TwaField.Steps ? <u64>summary.count : 0);
 }

@@ -323,3 +323,12 @@ test("after a longer retention, a rule gives the same result whether or not it w
   });
   expect(loaded).toEqual(kept!);
 });
+
+test("a payload keeps the digest of a twa rule that has no samples", () => {
+  const engine = new SeriesEngine();
+  for (const key of ["k", "d"]) engine.create(key);
+  engine.link("k", "d", "twa", 10);
+  const digest = engine.digest("k");
+  engine.must("RESTORE", "k", 0, engine.dump("k"), "REPLACE");
+  expect(engine.digest("k")).toEqual(digest);
+});
