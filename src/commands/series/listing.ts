@@ -102,7 +102,10 @@ function writeProperty(reply: Reply, name: string, values: readonly string[]): v
 function writeLabels(reply: Reply, labels: readonly Label[], selected: SampleSelection["labels"]): void {
   const select = (wanted: string): readonly [string, string | undefined] =>
     labels.find(([name]) => name === wanted) ??
-    labels.find(([name]) => lowerAscii(name) === lowerAscii(wanted)) ?? [wanted, undefined];
+    labels.find(([name]) => name.length === wanted.length && lowerAscii(name) === lowerAscii(wanted)) ?? [
+      wanted,
+      undefined,
+    ];
   const shown = selected === "all" ? labels : selected.map(select);
   beginPairs(reply, shown.length);
   for (const [name, value] of shown) {
