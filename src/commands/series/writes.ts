@@ -33,6 +33,12 @@ const creationOf = (key: string, settings: SeriesSettings): string[] => [
   ...wordsOfSettings(settings),
 ];
 
+/**
+ * The longest key to which `ts-compaction-policy` applies. The keys of its destinations then fit the preallocated
+ * scratch space, which the router needs because it cannot handle a failed allocation.
+ */
+export const MAX_POLICY_KEY_BYTES = 4000;
+
 /** Returns the key of the destination that `ts-compaction-policy` gives to a series. */
 export const destinationKeyOf = (key: string, { aggregator, bucketMs, alignmentMs }: DefaultRule): string =>
   `${key}_${aggregator.toUpperCase()}_${bucketMs}${alignmentMs === 0n ? "" : `_${alignmentMs}`}`;
@@ -113,6 +119,8 @@ function createWithRules(ctx: Context, key: string, settings: SeriesSettings, re
     ctx.notify(EVENT_MODIFIED, bytesOf(name));
     return entry;
   };
+  if (defaultRules.length > 0 && key.length > MAX_POLICY_KEY_BYTES)
+    fail(`ts-compaction-policy needs a key of at most ${MAX_POLICY_KEY_BYTES} bytes`);
   const isElsewhere = (rule: DefaultRule): boolean =>
     keys.slotOf(bytesOf(destinationKeyOf(key, rule))) !== keys.slotOf(bytesOf(key));
   if (server.requiresSameSlot && client.kind !== "master" && defaultRules.some(isElsewhere))
@@ -151,8 +159,9 @@ export function createRule(ctx: Context, args: Args, reply: Reply): void {
 
 export function deleteRule(ctx: Context, args: Args, reply: Reply): void {
   const { store } = ctx.server.series;
+  const destination = requestOf(args, "ts.deleterule").texts[1]!;
   reply.ok();
-  store.unlink(seriesAt(ctx, args, 1), args.latin1(2));
+  store.unlink(seriesAt(ctx, args, 1), destination);
   ctx.changed();
   ctx.notify(EVENT_TS_DELETERULE_SRC, args.at(1));
   ctx.notify(EVENT_TS_DELETERULE_DEST, args.at(2));

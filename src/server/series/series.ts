@@ -7,7 +7,7 @@ import { writeMatches } from "../../commands/series/listing.ts";
 import { findMatches, type Match } from "../../commands/series/matches.ts";
 import { Output } from "../../commands/series/output.ts";
 import { parseSelection, type Selection } from "../../commands/series/selection.ts";
-import { destinationKeyOf } from "../../commands/series/writes.ts";
+import { destinationKeyOf, MAX_POLICY_KEY_BYTES } from "../../commands/series/writes.ts";
 import type { CommandTable } from "../../commands/table.ts";
 import type { Config } from "../../config/config.ts";
 import { LOOKUP_PEEK } from "../../engine/keys.ts";
@@ -88,7 +88,8 @@ export class NodeSeries implements TimeSeries {
     const { store } = this;
     const entry = store.find(key, LOOKUP_PEEK);
     if (entry !== undefined) return store.eachLinkedKey(entry, visit);
-    for (const rule of mayCreate ? this.defaultRules : []) {
+    if (!mayCreate || key.length > MAX_POLICY_KEY_BYTES) return;
+    for (const rule of this.defaultRules) {
       const name = byteText(store.memory.bytes, key.ptr, key.ptr + key.length);
       visit(store.scratch.copyIn(bytesOf(destinationKeyOf(name, rule))));
     }

@@ -194,3 +194,29 @@ scenario("a long selected label is not read again for each label of a series", a
   expect(process.cpuUsage(before).user).toBeLessThan(3_000_000);
   expect(flatText(reply)).toEndWith("label7, v");
 });
+
+scenario(
+  "ts-compaction-policy refuses a long key, and a snapshot needs no memory for its destinations",
+  async (sim) => {
+    const server = await startStandalone(sim, 1, {
+      "memory-ceiling": "16mb",
+      "rdb-key-save-delay": 1_000_000,
+      "ts-compaction-policy": "sum:1s:0d",
+    });
+    server.process!.readingMs = 0.1; // a snapshot reads the clock after each slot
+    await check(server, [
+      [`TS.ADD ${"k".repeat(4000)} 1 1`, "1"],
+      [`TS.ADD ${"k".repeat(4001)} 1 1`, "-ERR TSDB: ts-compaction-policy needs a key of at most 4000 bytes"],
+    ]);
+    let count = 0;
+    while ((await server.call("SET", count, "x".repeat(30_000))) === "OK") count++;
+    await server.must("BGSAVE");
+    expect(await server.call("RENAME", 1, "k".repeat(7_000_000))).toStartWith("-OOM");
+  },
+);
+
+scenario("TS.DELETERULE has the size limit of the other requests", async (sim) => {
+  const server = await startStandalone(sim, 1);
+  await server.must("TS.CREATE", "k");
+  expect(await server.call("TS.DELETERULE", "k", "d".repeat(64 * 2 ** 20))).toContain("exceed");
+});
