@@ -17,7 +17,7 @@ import { addConsumer, addGroup } from "../../entrylog/groups";
 import { insertId } from "../../entrylog/idchange";
 import { IdTree, addWeight, findId, isIdBefore } from "../../entrylog/idtree";
 import { estimateRead } from "../../entrylog/lag";
-import { Names, areNamesAscending, seekNamesEnd, sortNames } from "../../entrylog/names";
+import { areNamesAscending, seekNamesEnd, sortNames } from "../../entrylog/names";
 import { Idempotence, MAX_DURATION_SECONDS, MAX_MESSAGES, releaseIfUnused } from "../../entrylog/producers";
 import { updateFirstId } from "../../entrylog/remove";
 import { Consumer, Group, Pending, Stream } from "../../entrylog/stream";
