@@ -181,17 +181,9 @@ scenario("a long selected label is not read again for each label of a series", a
   const server = await startStandalone(sim, 1);
   const labels = Array.from({ length: 10_000 }, (_, i) => [`label${i}`, "v"]).flat();
   await server.must("TS.CREATE", "k", "LABELS", ...labels);
-  const before = process.cpuUsage();
-  const reply = await server.must(
-    "TS.MGET",
-    "SELECTED_LABELS",
-    "X".repeat(2 ** 20),
-    "LABEL7",
-    "FILTER",
-    "label0=v",
-  );
-  // Reading 10 GiB takes over ten seconds.
-  expect(process.cpuUsage(before).user).toBeLessThan(3_000_000);
+  // Reading these names once per label would exceed the test's timeout.
+  const absent = Array.from({ length: 49 }, () => "X".repeat(2 ** 20));
+  const reply = await server.must("TS.MGET", "SELECTED_LABELS", ...absent, "LABEL7", "FILTER", "label0=v");
   expect(flatText(reply)).toEndWith("label7, v");
 });
 
