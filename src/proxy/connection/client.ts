@@ -2,6 +2,12 @@
 import type { User, Users } from "../../acl/users.ts";
 import type { ClientKind } from "../../commands/context.ts";
 import { flagBit } from "../../commands/flags.ts";
+import {
+  hasOverlongName,
+  MAX_TEXT_BYTES,
+  replyErrorOf,
+  TEXT_TOO_LONG,
+} from "../../commands/long-arguments.ts";
 import { notFound, wrongArity } from "../../commands/refusal.ts";
 import { type Row, UNKNOWN } from "../../commands/table.ts";
 import type { TrackingState } from "../../commands/tracking.ts";
@@ -177,6 +183,8 @@ export class ProxyClient implements ConnectionHandler, ReplyOutlet, RequestHandl
     if (row === undefined) return this.#refuse(notFound(table, args, settings.compatVersion));
     if (!table.acceptsCount(id, requests.count)) return this.#refuse(wrongArity(table, id));
     if (!this.isAuthenticated && (table.flags[id]! & flagBit.no_auth) === 0) return this.replyError(NO_AUTH);
+    const { at, start } = this.loop.decoder;
+    if (at - start > MAX_TEXT_BYTES && hasOverlongName(table, id, args)) return this.#refuse(TEXT_TOO_LONG);
     const refusal = this.user.isRestricted ? refusalOf(this, commands.builtInId[id]!, args) : undefined;
     if (refusal !== undefined) return this.#refuse(refusal);
     if (this.isInSubscribedMode && row.command.whileSubscribed !== true)
@@ -184,9 +192,8 @@ export class ProxyClient implements ConnectionHandler, ReplyOutlet, RequestHandl
     try {
       this.session.handle(row);
     } catch (error) {
-      if (!(error instanceof ReplyError)) throw error;
-      if (row.command.duringMulti === undefined) this.#refuse(error);
-      else this.replyError(error);
+      if (row.command.duringMulti === undefined) this.#refuse(replyErrorOf(error));
+      else this.replyError(replyErrorOf(error));
     }
   }
 

@@ -28,6 +28,7 @@ import {
   WRITE_NONE,
 } from "../../../assembly/abi.ts";
 import { flagBit } from "../../commands/flags.ts";
+import { replyErrorOf } from "../../commands/long-arguments.ts";
 import { engineRefusal, wrongArity } from "../../commands/refusal.ts";
 import type { Handler } from "../../commands/row.ts";
 import { UNKNOWN } from "../../commands/table.ts";
@@ -390,8 +391,7 @@ export class CommandRunner {
       handler(context, args, reply);
       return undefined;
     } catch (error) {
-      if (error instanceof ReplyError) return error;
-      throw error;
+      return replyErrorOf(error);
     } finally {
       requests.memory.u32[WRITE_KIND] = WRITE_NONE;
     }

@@ -1,8 +1,10 @@
 // Feeds requests to the command logs, the latency monitor and MONITOR clients.
 import { DATABASE_COUNT } from "../../../assembly/abi.ts";
 import { flagBit } from "../../commands/flags.ts";
+import { MAX_TEXT_BYTES } from "../../commands/long-arguments.ts";
 import type { Args } from "../../engine/args.ts";
 import { nowMs, nowUs } from "../../io/clock.ts";
+import { byteText } from "../../resp/byte-text.ts";
 import type { ClientConnection } from "../connections/client.ts";
 import type { RequestContext } from "./request-context.ts";
 import { type CommandLog, type CommandLogs, type LoggedArgs, truncateArgs } from "./command-log.ts";
@@ -11,6 +13,9 @@ import type { Parts } from "./parts.ts";
 
 /** With a lower slow log threshold, or with the latency monitor on, each call is timed separately. */
 const PER_CALL_TIMING_BELOW_US = 1000;
+
+/** An argument is quoted in pieces, because one replacement with tens of millions of matches aborts V8. */
+const QUOTED_PIECE_BYTES = 65_536;
 
 /** The client address that the command logs show for a script's commands. */
 const SCRIPT_ADDRESS = { "7.0": "?:0", "8": "" } as const;
@@ -132,9 +137,9 @@ export class CommandObserver implements LoggedArgs {
     const { path } = client.connection;
     const from = client.isInScript ? "lua" : path === undefined ? client.address : `unix:${path}`;
     let line = `+${at} [${client.database} ${from}]`;
-    for (let i = 0; i < this.parts.args.count; i++) {
-      line += ` ${this.isRedacted(i) ? '"(redacted)"' : quote(this.parts.args.latin1(i))}`;
-    }
+    for (let i = 0; i < this.count && line.length < MAX_TEXT_BYTES; i++)
+      line += ` ${this.isRedacted(i) ? '"(redacted)"' : quoteWithin(this.view(i), MAX_TEXT_BYTES - line.length)}`;
+    if (line.length >= MAX_TEXT_BYTES) line += " (truncated)";
     const bytes = new TextEncoder().encode(`${line}\r\n`);
     this.parts.pushes.flushIfNeeded();
     const begin = this.parts.pushes.write(bytes);
@@ -171,4 +176,12 @@ function quote(text: string): string {
     return ESCAPES[char] ?? `\\x${char.charCodeAt(0).toString(16).padStart(2, "0")}`;
   });
   return `"${body}"`;
+}
+
+/** Like `quote`, but omits the rest once the result has about `maxLength` characters. */
+function quoteWithin(bytes: Uint8Array, maxLength: number): string {
+  let text = "";
+  for (let at = 0; at < bytes.length && text.length < maxLength; at += QUOTED_PIECE_BYTES)
+    text += quote(byteText(bytes, at, Math.min(at + QUOTED_PIECE_BYTES, bytes.length))).slice(1, -1);
+  return `"${text}"`;
 }

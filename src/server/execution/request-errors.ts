@@ -29,7 +29,7 @@ export class RequestErrors {
     else client.transaction.isAborted = true;
     if (tracking.isActive) tracking.onRejected(client, undefined);
     const refusal = notFound(table, args, config.compatVersion);
-    this.#reportReplayError(client, refusal, args.text(0));
+    if (client.onError !== undefined) this.#reportReplayError(client, refusal, args.text(0));
     stats.recordErrorReply(refusal.message);
     const replyAt = replies.length;
     this.parts.output.error(refusal.message);

@@ -1,5 +1,6 @@
 // Takes one decoded request through command lookup, admission and routing, and then runs or queues it.
 import { flagBit } from "../../commands/flags.ts";
+import { hasOverlongName, MAX_TEXT_BYTES, TEXT_TOO_LONG } from "../../commands/long-arguments.ts";
 import { wrongArity } from "../../commands/refusal.ts";
 import { UNKNOWN } from "../../commands/table.ts";
 import { NOT_IN_TRANSACTION, OUT_OF_MEMORY, SELECT_IN_TRANSACTION } from "../../resp/errors.ts";
@@ -51,6 +52,12 @@ export class RequestProcessor {
     if (client.movedError !== undefined) return this.parts.output.error(client.movedError.message);
     if (id === UNKNOWN) return errors.rejectUnknown(client);
     if (!table.acceptsCount(id, decoder.argc)) return errors.reject(client, id, wrongArity(table, id));
+    if (
+      decoder.at - decoder.start > MAX_TEXT_BYTES &&
+      !client.isMaster &&
+      hasOverlongName(table, id, this.parts.args)
+    )
+      return errors.reject(client, id, TEXT_TOO_LONG);
     let needs = gates.needs[id]!;
     if (transaction !== undefined) needs |= transactions.needs(transaction, id);
     if ((needs & (client.closedGates | gates.closed) & PRE_ROUTING_GATES) !== 0) {
