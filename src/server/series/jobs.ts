@@ -23,11 +23,11 @@ export class Jobs {
   readonly #waiting = new Set<Job>();
   #isScheduled = false;
 
-  constructor(private readonly store: () => SeriesStore) {}
+  constructor(private readonly store: SeriesStore) {}
 
   /** Runs all steps now. Throws a ReplyError. */
   runWhole<Result>(begin: Begin<Result>): Result {
-    const reading = new Reading(this.store());
+    const reading = new Reading(this.store);
     try {
       return finish(begin(reading));
     } finally {
@@ -40,7 +40,7 @@ export class Jobs {
    * @returns a function that abandons the job
    */
   start<Result>(begin: Begin<Result>, onEnd: (result: Result | ReplyError) => void): () => void {
-    const reading = new Reading(this.store());
+    const reading = new Reading(this.store);
     let steps: Steps<Result> | undefined;
     const end = (result: Result | ReplyError): false => {
       reading.close();

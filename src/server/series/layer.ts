@@ -37,8 +37,8 @@ export function createSeries(lower: LowerLayers): SeriesLayer {
   const { blockedClients } = lower.pubsub;
   const { users } = lower.connections;
 
-  let created: SeriesStore | undefined;
-  const store = (): SeriesStore => (created ??= new SeriesStore(memory));
+  // The store allocates 4 KB. Its first user may be the router, which cannot handle a failed allocation.
+  const store = new SeriesStore(memory);
   const jobs = new Jobs(store);
   const clustered = cluster && createClusterSeries(lower, cluster, jobs);
   const series = new NodeSeries({ blockedClients, clustered, commands, config, jobs, store, users });

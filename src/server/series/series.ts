@@ -48,7 +48,7 @@ interface SeriesParts {
   readonly commands: CommandTable;
   readonly config: Config;
   readonly jobs: Jobs;
-  readonly store: () => SeriesStore;
+  readonly store: SeriesStore;
   readonly users: Users;
 }
 
@@ -63,7 +63,7 @@ export class NodeSeries implements TimeSeries {
   constructor(private readonly parts: SeriesParts) {}
 
   get store(): SeriesStore {
-    return this.parts.store();
+    return this.parts.store;
   }
 
   get defaults(): SeriesSettings {
