@@ -60,7 +60,11 @@ export const joinHandler =
     ctx.server.series.run(
       ctx.client,
       (reading) => {
-        const views = entries.map((entry) => reading.view(entry, withLatest));
+        // With LATEST, a view copies the list of chunks, so a repeated key shares one.
+        const distinct = new Map(
+          [...new Set(entries)].map((entry) => [entry, reading.view(entry, withLatest)]),
+        );
+        const views = entries.map((entry) => distinct.get(entry)!);
         return writeJoined(new Output(reading, reply.protocol), views, ranges);
       },
       reply,

@@ -212,3 +212,16 @@ scenario("TS.DELETERULE has the size limit of the other requests", async (sim) =
   await server.must("TS.CREATE", "k");
   expect(await server.call("TS.DELETERULE", "k", "d".repeat(64 * 2 ** 20))).toContain("exceed");
 });
+
+scenario("TS.NRANGE with LATEST needs no memory for each repetition of a key", async (sim) => {
+  const server = await startStandalone(sim, 1, { "memory-ceiling": "16mb" });
+  await check(server, [
+    ["TS.CREATE k", "OK"],
+    ["TS.CREATE d CHUNK_SIZE 48 UNCOMPRESSED", "OK"],
+    ["TS.CREATERULE k d AGGREGATION sum 1", "OK"],
+  ]);
+  await server.must("TS.MADD", ...Array.from({ length: 9001 }, (_, time) => ["k", time, 1]).flat());
+  const keys = Array.from({ length: 5000 }, () => "d");
+  const reply = await server.must("TS.NRANGE", keys.length, ...keys, 9000, "+", "LATEST");
+  expect(flatText(reply)).toBe(flatText([9000, keys.map(() => 1)]));
+});
