@@ -159,6 +159,15 @@ test("JSON documents and Bloom filters arrive, and can be skipped if their comma
   });
 });
 
+test("a cuckoo filter can be skipped if the source refuses CF.INFO", async () => {
+  await source.client.must("CF.ADD", "filter", "item");
+  const user = await asUser(source, `${RULES} -cf.info`);
+  const selection = new Selection({ skipsUnsupported: true });
+  expect(await runImport(source, target, { ...user, selection })).toMatchObject({
+    unsupportedKeys: { "a cuckoo filter on a server that refuses CF.INFO": 1 },
+  });
+});
+
 test("a denied command of a basic type is named", async () => {
   await source.client.must("HSET", "hash", "field", "value");
   for (const command of ["TYPE", "HGETALL", "HPEXPIRETIME"]) {

@@ -107,8 +107,10 @@ function* readCuckoo(key: Uint8Array, decoder: ValueDecoder): Reading {
     if (iterator !== 0) chunks.push(bulkOf(chunk));
   }
   if (String(countersOf(yield ["CF.INFO", key])) !== String(counters)) return "changed";
-  const [filters = 0, firstBuckets = 0, items, , bucketSize = 0, , expansion = 0] = counters;
+  const [filters = 0, firstBuckets = 0, items = 0, , bucketSize = 0, , expansion = 0] = counters;
   const entries = joinBytes(chunks);
+  // CF.COMPACT also moves entries, and may leave the counters as they are.
+  if (entries.reduce((used, entry) => used + Math.sign(entry), 0) < items) return "changed";
   const fields = counters.map(integer);
   for (let i = 0, at = 0; i < filters; i++) {
     const buckets = firstBuckets * expansion ** i;

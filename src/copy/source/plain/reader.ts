@@ -26,6 +26,9 @@ export type Result =
   | { readonly kind: "missing" | "changed" | "emptied" }
   | { readonly kind: "error"; readonly command: string; readonly error: ReplyError };
 
+/** Returns the part of a command's name before the dot, such as `CF`. */
+const familyOf = (command: string): string => command.split(".")[0]!;
+
 /** How a server expires the elements of a collection. */
 interface ElementExpiry {
   readonly hasFieldExpiries: boolean;
@@ -131,7 +134,9 @@ export class PlainReader {
     else {
       const command = String(task.request[0]);
       // Unlike the commands of the basic types, those of a module are often missing, so such keys can be skipped.
-      const module = isRefusal(reply) ? MODULE_TYPES.find(({ probe }) => probe === command) : undefined;
+      const module = isRefusal(reply)
+        ? MODULE_TYPES.find(({ probe }) => familyOf(probe) === familyOf(command))
+        : undefined;
       task.result = module
         ? valueOf(asUnsupported(`a ${module.noun} on a server that refuses ${command}`))
         : { kind: "error", command, error: reply };
