@@ -166,3 +166,12 @@ test("a retry whose entry has been deleted does not make an import copy the stre
   expect(await source.client.must("INFO", "commandstats")).not.toContain("cmdstat_dump");
   expect(await produce(target.client, "deleted")).toEqual(ids);
 });
+
+test("an import keeps the idempotent ID of an XADD that trims its own entry", async () => {
+  const [source, target] = await Promise.all([startDeployment(scope), startDeployment(scope)]);
+  const following = new Following(source, target, { method: "psync" });
+  await following.copied();
+  const id = await source.client.must("XADD", "s", "IDMP", "p", "i", "MAXLEN", 0, "*", "f", "v");
+  await following.finish();
+  expect(await target.client.must("XADD", "s", "IDMP", "p", "i", "*", "f", "v")).toBe(id);
+});

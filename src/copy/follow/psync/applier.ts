@@ -39,10 +39,12 @@ const hasError = (reply: ReplyValue | undefined): boolean =>
  * A slotmesh master propagates a producer's retry with the ID of the original entry, so the target rejects the XADD. It
  * also rejects the XIDMPRECORD if the entry has been deleted or trimmed since.
  */
-const RETRY_ERRORS = new Set([ID_TOO_SMALL.message, IDMP_NO_ENTRY.message]);
+const isRejectedRetry = (sent: Sent, previous: Sent | undefined): boolean =>
+  isRejectedWith(sent, ID_TOO_SMALL) ||
+  (isRejectedWith(sent, IDMP_NO_ENTRY) && previous !== undefined && isRejectedWith(previous, ID_TOO_SMALL));
 
-const isRejectedRetry = ({ effect }: Replay, reply: ReplyValue | undefined): boolean =>
-  effect === "idempotent" && reply instanceof ReplyError && RETRY_ERRORS.has(reply.message);
+const isRejectedWith = ({ replay, reply }: Sent, error: ReplyError): boolean =>
+  replay.effect === "idempotent" && reply instanceof ReplyError && reply.message === error.message;
 
 export class Applier {
   readonly diverged = new DivergedKeys();
@@ -66,12 +68,13 @@ export class Applier {
     await writer.flushed();
     const mayHaveExpired = this.#expiryTest(sinceMs);
     // In order, so that a wrong result makes the results of later commands stale too.
-    for (const { replay, offset, reply } of sent) {
+    for (const [i, entry] of sent.entries()) {
+      const { replay, offset, reply } = entry;
       const { database, inputs, outputs, effect } = replay;
       const isDoubtful = (key: Uint8Array): boolean =>
         this.diverged.has(database, key, offset) ||
         (effect === "transfer" ? expiries.mayExpire(key) : mayHaveExpired(key));
-      const hasFailed = hasError(reply) && !isRejectedRetry(replay, reply);
+      const hasFailed = hasError(reply) && !isRejectedRetry(entry, sent[i - 1]);
       // A removal has the right result even if the target has expired a part of its input.
       if (hasFailed || (effect !== "removal" && inputs.some(isDoubtful))) this.#markStale(replay, offset);
       for (const atMs of replay.expiries) for (const key of outputs) expiries.add(key, atMs);
