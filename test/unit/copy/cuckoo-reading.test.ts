@@ -13,14 +13,22 @@ const INFO = Object.entries({
   "Expansion rate": 1,
 }).flat();
 
-function readWithChunks(older: number[], newer: number[]): unknown {
+/** Each pass lists the entries that one iteration of CF.SCANDUMP returns. */
+function read(...passes: number[][]): unknown {
   const reading = readModuleValue(CUCKOO_TYPE, Buffer.from("k"), new ValueDecoder());
-  const replies = [INFO, [3, Buffer.from(older)], [5, Buffer.from(newer)], [0, null], INFO];
+  const chunks = passes.flatMap((entries) => [
+    [5, Buffer.from(entries)],
+    [0, null],
+  ]);
   reading.next();
-  return replies.map((reply) => reading.next(reply)).at(-1)!.value;
+  return [INFO, ...chunks, INFO].map((reply) => reading.next(reply)).find(({ done }) => done)!.value;
 }
 
 test("a cuckoo filter is read again if CF.COMPACT has moved an entry into an earlier chunk", () => {
-  expect(readWithChunks([7, 0], [8, 9])).toBeFunction();
-  expect(readWithChunks([7, 0], [8, 0])).toBe("changed");
+  expect(read([7, 0, 8, 9])).toBeFunction();
+  expect(read([7, 0, 8, 0], [7, 9, 8, 0])).toBe("changed");
+});
+
+test("a partly loaded cuckoo filter is copied as it is", () => {
+  expect(read([7, 0, 0, 0], [7, 0, 0, 0])).toBeFunction();
 });

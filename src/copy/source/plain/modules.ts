@@ -1,4 +1,5 @@
 // Reads the value of a module's type with that module's commands, and encodes it as an RDB value.
+import { Buffer } from "node:buffer";
 import {
   RDB_MODULE_DOUBLE,
   RDB_MODULE_END,
@@ -6,6 +7,7 @@ import {
   RDB_MODULE_TEXT,
 } from "../../../../assembly/rdb/format.ts";
 import { bulkOf, fieldOf, itemsOf } from "../../../client/replies.ts";
+import type { Request } from "../../../client/command-link.ts";
 import { BLOOM_TYPE, CUCKOO_TYPE, JSON_TYPE, type ModuleType } from "../../../rdb/module-types.ts";
 import { moduleIdFor } from "../../../rdb/unsupported.ts";
 import { joinBytes } from "../../../resp/copies.ts";
@@ -99,18 +101,12 @@ function* readBloom(key: Uint8Array, decoder: ValueDecoder): Reading {
 function* readCuckoo(key: Uint8Array, decoder: ValueDecoder): Reading {
   const countersOf = (info: RawReply): number[] => CUCKOO_FIELDS.map((name) => Number(fieldOf(info, name)));
   const counters = countersOf(yield ["CF.INFO", key]);
-  const chunks: Uint8Array[] = [];
-  // The first chunk only repeats the counters.
-  for (let iterator = 1; iterator !== 0;) {
-    const [next, chunk] = itemsOf(yield ["CF.SCANDUMP", key, iterator]);
-    iterator = Number(next);
-    if (iterator !== 0) chunks.push(bulkOf(chunk));
-  }
-  if (String(countersOf(yield ["CF.INFO", key])) !== String(counters)) return "changed";
   const [filters = 0, firstBuckets = 0, items = 0, , bucketSize = 0, , expansion = 0] = counters;
-  const entries = joinBytes(chunks);
-  // CF.COMPACT also moves entries, and may leave the counters as they are.
-  if (entries.reduce((used, entry) => used + Math.sign(entry), 0) < items) return "changed";
+  const entries = yield* readCuckooEntries(key);
+  // CF.COMPACT also moves entries, and may leave the counters as they are. A partly loaded filter lacks entries too.
+  const lacksEntries = entries.reduce((used, entry) => used + Math.sign(entry), 0) < items;
+  if (lacksEntries && Buffer.compare(entries, yield* readCuckooEntries(key)) !== 0) return "changed";
+  if (String(countersOf(yield ["CF.INFO", key])) !== String(counters)) return "changed";
   const fields = counters.map(integer);
   for (let i = 0, at = 0; i < filters; i++) {
     const buckets = firstBuckets * expansion ** i;
@@ -120,4 +116,15 @@ function* readCuckoo(key: Uint8Array, decoder: ValueDecoder): Reading {
     fields.push(integer(buckets), [RDB_MODULE_TEXT, decoder.rdb.text(filter)]);
   }
   return asModule(decoder, CUCKOO_ID, fields);
+}
+
+function* readCuckooEntries(key: Uint8Array): Generator<Request, Uint8Array, RawReply> {
+  const chunks: Uint8Array[] = [];
+  // The first chunk only repeats the counters.
+  for (let iterator = 1; iterator !== 0;) {
+    const [next, chunk] = itemsOf(yield ["CF.SCANDUMP", key, iterator]);
+    iterator = Number(next);
+    if (iterator !== 0) chunks.push(bulkOf(chunk));
+  }
+  return joinBytes(chunks);
 }
