@@ -18,11 +18,13 @@ const STRING_LIMIT_MESSAGE = /^(Cannot create a string longer than|Invalid strin
 
 /**
  * Returns true if an argument is too long that becomes a string outside the command's handler: a key, or the
- * name after the command's own.
+ * name after the command's own. The channels of a subscription count too, because it must not fail halfway.
  */
 export function hasOverlongName(table: CommandTable, id: number, args: Args): boolean {
   const isOverlong = (index: number): boolean => args.length(index) > MAX_TEXT_BYTES;
   if (isOverlong(1) && !args.is(0, "ECHO") && !args.is(0, "PING")) return true;
+  if (table.rows[id]!.fullName.endsWith("subscribe"))
+    return Array.from({ length: args.count }, (_, index) => index).some(isOverlong);
   const keys = new KeyPositions();
   try {
     findKeys(table, id, args, keys);

@@ -19,6 +19,7 @@ test("a name that does not fit in a string gets an error, and a value of that si
   expect(await client.ask("CLIENT", "SETNAME", long)).toStartWith(TOO_LONG);
   expect(await client.ask("EXISTS", "key", long)).toStartWith(TOO_LONG);
   expect(await client.ask("EVAL", "return 1", long)).toStartWith(TOO_LONG);
+  expect(await client.ask("SUBSCRIBE", "channel", long)).toStartWith(TOO_LONG);
   await monitor.ok("MONITOR");
   monitor.pause();
   await client.ok("SET", "key", long);
