@@ -119,7 +119,7 @@ function createWithRules(ctx: Context, key: string, settings: SeriesSettings, re
     ctx.notify(EVENT_MODIFIED, bytesOf(name));
     return entry;
   };
-  if (defaultRules.length > 0 && key.length > MAX_POLICY_KEY_BYTES)
+  if (client.kind !== "master" && defaultRules.length > 0 && key.length > MAX_POLICY_KEY_BYTES)
     fail(`ts-compaction-policy needs a key of at most ${MAX_POLICY_KEY_BYTES} bytes`);
   const isElsewhere = (rule: DefaultRule): boolean =>
     keys.slotOf(bytesOf(destinationKeyOf(key, rule))) !== keys.slotOf(bytesOf(key));
