@@ -104,9 +104,11 @@ function canReplaceLast(samples: Samples, rule: Rule): bool {
 
 function correct(samples: Samples, rule: Rule, destination: usize, time: u64, correction: Correction): bool {
   const start = rule.buckets().startOf(time);
+  const isLast = time == samples.last().time;
+  correction.countIfInexact(rule.aggregator, start == rule.start, isLast);
   if (start == rule.start) {
     rule.isComplete = false;
-    correction.applyToSummary(rule.summary(), time, time == samples.last().time);
+    correction.applyToSummary(rule.summary(), time, isLast);
     return true;
   }
   const series = recordOf<Series>(destination);

@@ -5,6 +5,13 @@ import { Aggregator, SCALE, Summary } from "./summary";
 
 const CURRENT: usize = memory.data(offsetof<Correction>(), 8);
 
+let inexactCount: u32 = 0;
+
+/** Engine export. The result changes with each correction that may have left a bucket's value inexact. */
+export function seriesInexactCount(): u32 {
+  return inexactCount;
+}
+
 @unmanaged
 export class Correction {
   /** NaN if the time had no sample. */
@@ -49,6 +56,41 @@ export class Correction {
     if (aggregator == Aggregator.CountAll) return known + f64(this.isInserted);
     if (aggregator == Aggregator.Min && this.value < known) return this.value;
     return aggregator == Aggregator.Max && this.value > known ? this.value : known;
+  }
+
+  /** Call once for each rule that the correction is applied to. */
+  countIfInexact(aggregator: Aggregator, isOpen: bool, isLast: bool): void {
+    if (!this.isExact(aggregator, isOpen, isLast)) inexactCount++;
+  }
+
+  private isExact(aggregator: Aggregator, isOpen: bool, isLast: bool): bool {
+    if (this.value == this.old) return true;
+    switch (aggregator) {
+      case Aggregator.Sum:
+      case Aggregator.Count:
+      case Aggregator.CountNaN:
+      case Aggregator.CountAll:
+        return true;
+      case Aggregator.Min:
+        return isNaN(this.old) || this.value < this.old;
+      case Aggregator.Max:
+        return isNaN(this.old) || this.value > this.old;
+      case Aggregator.Range:
+        return isOpen && isNaN(this.old);
+      case Aggregator.Last:
+        return isOpen && isLast;
+      case Aggregator.Avg:
+      case Aggregator.StdP:
+      case Aggregator.StdS:
+      case Aggregator.VarP:
+      case Aggregator.VarS:
+        return isOpen;
+      case Aggregator.First:
+      case Aggregator.Twa:
+        return false;
+      default:
+        return unreachable();
+    }
   }
 
   private addedNumbers(): f64 {

@@ -167,7 +167,8 @@ function scheduleTasks(lower: LowerLayers): void {
 
   cron.addPeriodic(eviction, { tick: () => clients.checks.run(memory.steadyMs) }, tracking);
   cron.addPeriodic(expiry, fileCheck, persistence, aof, idleMemory, defrag, tls, search, blocking);
-  if (clusterSearch !== undefined) cron.addPeriodic(clusterSearch, lower.series);
+  if (clusterSearch !== undefined) cron.addPeriodic(clusterSearch);
+  cron.addPeriodic(lower.series);
   if (lower.settings !== undefined) cron.addPeriodic(lower.settings.hold);
   cron.addBackground(lazyFree(keys), expiry, eviction, slotDeletions, disownedKeys);
   cron.addBackground(importInvalidations, importStaging, slotStats, defrag, idleMemory, indexes, deletions);

@@ -12,6 +12,7 @@ import {
   startStandalone,
   untilCaughtUp,
   untilInfo,
+  untilLogged,
 } from "../whole/steps.ts";
 
 type Caller = Pick<Server, "call">;
@@ -224,4 +225,25 @@ scenario("TS.NRANGE with LATEST needs no memory for each repetition of a key", a
   const keys = Array.from({ length: 5000 }, () => "d");
   const reply = await server.must("TS.NRANGE", keys.length, ...keys, 9000, "+", "LATEST");
   expect(flatText(reply)).toBe(flatText([9000, keys.map(() => 1)]));
+});
+
+scenario("a node warns when a rule cannot apply a late sample exactly", async (sim) => {
+  const warning = "A compaction rule's result may be inexact";
+  const [exact, inexact] = [await startStandalone(sim, 1), await startStandalone(sim, 2)];
+  const warned = untilLogged(sim, inexact, warning);
+  for (const [server, aggregator, result] of [
+    [exact, "sum", "9"],
+    [inexact, "avg", "1"],
+  ] as const)
+    await check(server, [
+      ["TS.CREATE k RETENTION 50", "OK"],
+      ["TS.CREATE d", "OK"],
+      [`TS.CREATERULE k d AGGREGATION ${aggregator} 1000`, "OK"],
+      ["TS.MADD k 0 1 k 990 1 k 1000 1 k 995 7", "0, 990, 1000, 995"],
+      ["TS.RANGE d - +", `0, ${result}`],
+    ]);
+  await warned;
+  await check(inexact, [["TS.ADD k 996 7", "996"]]);
+  await sim.sleep(5000);
+  expect(sim.lines.filter((line) => line.includes(warning))).toHaveLength(1);
 });
