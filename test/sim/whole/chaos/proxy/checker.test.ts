@@ -83,6 +83,19 @@ test("a restart of the owner excuses the close of an earlier subscriber until th
   expect(closedAt(3000, 0, 1)).toEqual(["needless close"]);
 });
 
+test("a restart of the owner excuses the later close of a client whose request got no reply", () => {
+  const closedAfter = (operation: Partial<Operation>, takeoverAtMs: number) =>
+    violations([{ toMs: 3500, ...operation }], {
+      takeovers: around(takeoverAtMs),
+      disturbances: around(1000),
+      closes: [{ connection: 1, atMs: 3500 }],
+    });
+  expect(closedAfter(UNANSWERED, 1100)).toEqual([]);
+  expect(closedAfter(UNANSWERED, 500)).toEqual(["needless close"]);
+  expect(closedAfter({ ...UNANSWERED, connection: 2 }, 1100)).toEqual(["needless close"]);
+  expect(closedAfter({ outcome: "acknowledged" }, 1100)).toEqual(["needless close"]);
+});
+
 test("an element is popped once", () => {
   const [push, pop] = [{ queue: "push" }, { queue: "pop", result: 1 }] as const;
   expect(violations([push, pop])).toEqual([]);

@@ -153,10 +153,25 @@ function mayHaveLostSubscription(history: ProxyHistory, connection: number, atMs
   );
 }
 
+/** A rebooted machine resets a shared link only at its next use, which can follow at any time. */
+function hasLostRequest({ operations, takeovers }: ProxyHistory, connection: number): boolean {
+  return operations.some(
+    (each) =>
+      each.connection === connection &&
+      each.outcome === "unknown" &&
+      overlaps(takeovers, each.fromMs, each.toMs),
+  );
+}
+
 function* needlessCloses(history: ProxyHistory): Generator<string> {
-  for (const { connection, atMs } of history.closes)
-    if (!overlaps(history.disturbances, atMs, atMs) && !mayHaveLostSubscription(history, connection, atMs))
+  for (const { connection, atMs } of history.closes) {
+    const isExcused =
+      overlaps(history.disturbances, atMs, atMs) ||
+      mayHaveLostSubscription(history, connection, atMs) ||
+      hasLostRequest(history, connection);
+    if (!isExcused)
       yield `needless close: c${connection} was closed at ${atMs.toFixed(1)}, although its shard had no fault`;
+  }
 }
 
 /** A pipeline has at most one blocking pop. */
