@@ -8,6 +8,7 @@ import type { Interval, ProxyHistory } from "./history.ts";
 
 const POLL_INTERVAL_MS = 10;
 const PROBE_INTERVAL_MS = 150;
+const PROBE_SCRIPT = "return redis.call('SET', KEYS[1], 1)";
 /** Time that the proxy gets to notice the end of a fault, or a new owner. */
 const GRACE_MS = 1500;
 
@@ -42,7 +43,10 @@ export class OwnerMonitor {
     }
   }
 
-  /** Writes to the owner directly. This finds what outlasts a fault, such as paused writes or missing replicas. */
+  /**
+   * Writes to the owner directly. This finds what outlasts a fault, such as paused writes or missing replicas. The
+   * write is a script, because a script also waits while a fault of another shard stalls a MIGRATE.
+   */
   async probe(): Promise<void> {
     const { sim } = this.cluster;
     const { slot, database } = this.place;
@@ -50,7 +54,7 @@ export class OwnerMonitor {
     while (!this.#isStopped) {
       const sinceMs = sim.nowMs;
       await sim.sleep(PROBE_INTERVAL_MS);
-      const reply = await router.send(slot, [["SET", this.place.key("probe"), 1]], database);
+      const reply = await router.send(slot, [["EVAL", PROBE_SCRIPT, 1, this.place.key("probe")]], database);
       if (reply !== "OK") this.#disturb(sinceMs);
     }
     router.close();
