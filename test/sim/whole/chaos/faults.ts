@@ -48,7 +48,7 @@ export class Faults {
   readonly #rebooting = new Set<Server>();
   readonly counts = { clockSteps: 0, emptyNodes: 0, quickReboots: 0, outages: 0, outagesWithProgress: 0 };
   /** The servers of each current fault of the network, a process or a disk. */
-  readonly #affected = new Set<readonly Server[]>();
+  readonly #affected = new Set<{ readonly servers: readonly Server[]; readonly cutsOnlyProxies: boolean }>();
   proxies: readonly ProxyServer[] = [];
   #outage: Outage | undefined;
   /** While set, the next candidate of an election starts the outage. */
@@ -176,11 +176,16 @@ export class Faults {
 
   /** Returns true if the server, or a path to it, has an injected fault other than a crash. */
   affects(server: Server): boolean {
-    return server === this.absent || this.#affected.values().some((servers) => servers.includes(server));
+    return server === this.absent || this.#affected.values().some(({ servers }) => servers.includes(server));
   }
 
-  async #affect(servers: readonly Server[], fault?: Promise<void>): Promise<void> {
-    const entry = [...servers];
+  /** True if a fault other than a crash or an outage can delay the messages between two nodes. */
+  get mayDelayBus(): boolean {
+    return this.#affected.values().some(({ cutsOnlyProxies }) => !cutsOnlyProxies);
+  }
+
+  async #affect(servers: readonly Server[], fault?: Promise<void>, cutsOnlyProxies = false): Promise<void> {
+    const entry = { servers: [...servers], cutsOnlyProxies };
     this.#affected.add(entry);
     await fault;
     void this.#sim.sleep(AFTERMATH_MS).then(() => this.#affected.delete(entry));
@@ -190,7 +195,7 @@ export class Faults {
   async cutOffProxies(servers: readonly Server[], durationMs: number): Promise<void> {
     const heals = this.proxies.map((proxy) => proxy.cutOff(servers));
     this.#sim.note(`* cut the proxies off from ${namesOf(servers)} for ${durationMs} ms`);
-    await this.#affect(servers, this.#sim.sleep(durationMs));
+    await this.#affect(servers, this.#sim.sleep(durationMs), true);
     for (const heal of heals) heal();
   }
 

@@ -96,6 +96,19 @@ test("a restart of the owner excuses the later close of a client whose request g
   expect(closedAfter({ outcome: "acknowledged" }, 1100)).toEqual(["needless close"]);
 });
 
+test("a slow peer excuses only the close of a subscriber, and only during a move", () => {
+  const closedAt = (atMs: number, toMs: number, connection = 2) =>
+    violations([], {
+      ...receiving([], { toMs }),
+      movesWithSlowPeer: around(1000),
+      closes: [{ connection, atMs }],
+    });
+  expect(closedAt(1000, 1000)).toEqual([]);
+  expect(closedAt(2000, 2000)).toEqual(["needless close"]);
+  expect(closedAt(1000, 100)).toEqual(["needless close"]);
+  expect(closedAt(1000, 1000, 1)).toEqual(["needless close"]);
+});
+
 test("an element is popped once", () => {
   const [push, pop] = [{ queue: "push" }, { queue: "pop", result: 1 }] as const;
   expect(violations([push, pop])).toEqual([]);

@@ -153,6 +153,14 @@ function mayHaveLostSubscription(history: ProxyHistory, connection: number, atMs
   );
 }
 
+/** The proxy closes a subscriber that may have missed a message during a move. */
+function mayHaveMissedMessage(history: ProxyHistory, connection: number, atMs: number): boolean {
+  return (
+    overlaps(history.movesWithSlowPeer, atMs, atMs) &&
+    history.subscriptions.some((each) => each.connection === connection && each.toMs >= atMs - MAX_DELAY_MS)
+  );
+}
+
 /** A rebooted machine resets a shared link only at its next use, which can follow at any time. */
 function hasLostRequest({ operations, takeovers }: ProxyHistory, connection: number): boolean {
   return operations.some(
@@ -168,6 +176,7 @@ function* needlessCloses(history: ProxyHistory): Generator<string> {
     const isExcused =
       overlaps(history.disturbances, atMs, atMs) ||
       mayHaveLostSubscription(history, connection, atMs) ||
+      mayHaveMissedMessage(history, connection, atMs) ||
       hasLostRequest(history, connection);
     if (!isExcused)
       yield `needless close: c${connection} was closed at ${atMs.toFixed(1)}, although its shard had no fault`;

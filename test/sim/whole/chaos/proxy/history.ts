@@ -62,6 +62,8 @@ export class ProxyHistory {
   readonly disturbances: Interval[] = [];
   /** When the master of the owner's shard was being replaced or restarted. */
   readonly takeovers: Interval[] = [];
+  /** When the slot got another owner while any node may have been too slow to number its messages. */
+  readonly movesWithSlowPeer: Interval[] = [];
   /** When the owner's shard had two masters. */
   readonly splits: Interval[] = [];
 

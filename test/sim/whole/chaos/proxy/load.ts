@@ -38,7 +38,7 @@ export class ProxyLoad {
       sim.note(`* the proxy's clients use slot ${place.slot} in database ${place.database}`);
       const clients = new ProxyClients(cluster, this.#proxies, place, () => ++this.#lastId, this.pace);
       await clients.surveyor?.fill();
-      const monitor = new OwnerMonitor(cluster, place, clients.history, (server) => faults.affects(server));
+      const monitor = new OwnerMonitor(cluster, place, clients.history, faults);
       this.#clients.push(clients);
       this.#monitors.push(monitor);
       void sim.spawn(monitor.watch());

@@ -2,9 +2,10 @@
 import type { Cluster, Shard } from "../../cluster.ts";
 import { Router } from "../../router.ts";
 import type { Server } from "../../server.ts";
+import type { Faults } from "../faults.ts";
 import type { TagHistory } from "../history.ts";
 import { stateOf } from "../sync-monitor.ts";
-import type { Interval, ProxyHistory } from "./history.ts";
+import { type Interval, MAX_DELAY_MS, type ProxyHistory } from "./history.ts";
 
 const POLL_INTERVAL_MS = 10;
 const PROBE_INTERVAL_MS = 150;
@@ -24,13 +25,15 @@ export class OwnerMonitor {
   readonly #ownersUntilMs = new Map<Shard, number>();
   readonly #masterStates = new Map<Shard, string>();
   readonly #resumeTimes = new Map<Shard, string>();
+  #ownerIds = "";
+  #busDelayedAtMs = -Infinity;
   #isStopped = false;
 
   constructor(
     private readonly cluster: Cluster,
     private readonly place: TagHistory,
     private readonly history: ProxyHistory,
-    private readonly hasFault: (server: Server) => boolean,
+    private readonly faults: Faults,
   ) {}
 
   /** Runs until the simulation ends, because a takeover can lose writes after the clients have stopped. */
@@ -74,6 +77,7 @@ export class OwnerMonitor {
     const ownerIds = new Set(
       servers.map(({ node }) => node?.cluster!.state.slots.owner(this.place.slot)?.id),
     );
+    this.#recordMove(sinceMs, [...ownerIds].filter(Boolean).toSorted().join());
     for (const shard of shards) {
       const masters = shard.filter(({ isMaster }) => isMaster);
       const state = stateOf(masters);
@@ -94,8 +98,16 @@ export class OwnerMonitor {
     }
   }
 
+  #recordMove(sinceMs: number, ownerIds: string): void {
+    const { nowMs } = this.cluster.sim;
+    if (this.faults.mayDelayBus) this.#busDelayedAtMs = nowMs;
+    if (ownerIds !== this.#ownerIds && nowMs <= this.#busDelayedAtMs + GRACE_MS)
+      extend(this.history.movesWithSlowPeer, sinceMs, nowMs + MAX_DELAY_MS);
+    this.#ownerIds = ownerIds;
+  }
+
   #isImpaired(server: Server): boolean {
     const isBusy = server.process!.localMs > this.cluster.sim.nowMs + 4 * POLL_INTERVAL_MS;
-    return isBusy || server.node?.cluster!.state.ok !== true || this.hasFault(server);
+    return isBusy || server.node?.cluster!.state.ok !== true || this.faults.affects(server);
   }
 }
