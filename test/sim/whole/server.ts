@@ -109,6 +109,7 @@ export class Server {
   /** Starts a node without files on this stopped machine. It runs at most until this server starts again. */
   startEmptyNode(): Server {
     this.#stopEmptyNode();
+    this.#connections.close(); // a request that is waiting for the machine must not reach the empty node
     this.sim.note(`* an empty node gets the address of ${this.name}`);
     const dir = `${rootOf(this.host)}/empty-${this.sim.lines.length}`;
     this.volume.makeDirectory(dir);
