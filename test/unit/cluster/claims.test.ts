@@ -65,11 +65,11 @@ test("a master resolves an epoch collision only after its replica has given up t
   expect(collide()).toBe(4);
 });
 
-test("a new replica syncs nodes.conf when it learns of its master's first slots", () => {
+test("a replica saves its master's new slots at once, and syncs the first ones", () => {
   const node = new ScriptedNode(AS_REPLICA.replace(" 5461-10922", ""));
   node.take("persist");
   node.receive(B, pong([]), { slots: bitmap(5461), configEpoch: 2 });
-  expect(node.take("persist")).toMatchObject([{ sync: true }]);
+  expect(node.take("persist")).toEqual([{ type: "persist", sync: true }]);
   node.receive(B, pong([]), { slots: bitmap(5461, 5462), configEpoch: 2 });
-  expect(node.take("persist")).toMatchObject([{ sync: false }]);
+  expect(node.take("persist")).toEqual([{ type: "persist", sync: true, brief: true }]);
 });

@@ -215,8 +215,13 @@ export class Operator {
     const error = await this.#during("KeyMigration", migration).catch((cause: Error) => cause.message);
     const isUndisturbed = (): boolean => shards.map(stateOf).join() === state;
     const hasEnded = async (): Promise<boolean> => !isUndisturbed() || (await isSettledOn(target));
+    const hasSaved = async (server: Server): Promise<boolean> =>
+      !mayForget || (await server.call("CLUSTER", "SAVECONFIG")) === "OK";
     const wasInterrupted =
-      error !== undefined || !(await this.#sim.poll(hasEnded, 10_000, 50)) || !isUndisturbed();
+      error !== undefined ||
+      !(await this.#sim.poll(hasEnded, 10_000, 50)) ||
+      (await Promise.all(cluster.shardOf(target).map(hasSaved))).includes(false) ||
+      !isUndisturbed();
     this.#sim.note(
       `* the migration of slot ${slot} ${wasInterrupted ? `was interrupted: ${error}` : "is complete"}`,
     );

@@ -1,13 +1,23 @@
-// Power failures just after an atomic migration. The source deletes its keys, so the target must have them on
-// disk first. The source must remember that it no longer owns the slot.
+// Power failures just after a migration. The source deletes its keys, so the target must have them on disk first.
+// The source must remember that it no longer owns the slot, and the target's replica that its master does.
 import { expect, spyOn, test } from "bun:test";
 import { slotOf } from "../../../support/load/slots.ts";
 import { pickSeed } from "../../../support/random.ts";
 import { systemError } from "../../io/disk/errors.ts";
 import { simulate, type Simulation } from "../../io/simulation.ts";
-import { Cluster } from "../cluster.ts";
-import { beginAtomicMigration, migrationStates } from "../migrations.ts";
-import { CONFIG_SAVED_MS, cut, migrateSlot, scenario, untilState } from "../steps.ts";
+import { Cluster, ownsSlot } from "../cluster.ts";
+import { beginAtomicMigration, migrateKeyByKey, migrationStates } from "../migrations.ts";
+import {
+  CONFIG_SAVED_MS,
+  cut,
+  lineOf,
+  migrateSlot,
+  scenario,
+  start,
+  startCluster,
+  untilPromoted,
+  untilState,
+} from "../steps.ts";
 
 /** A hash tag of the first shard. */
 const TAG = "b";
@@ -100,4 +110,26 @@ scenario("a source deletes a migrated slot's keys once it can save the new owner
   const [source] = (await migrateFromFullDisk(sim)).cluster.servers;
   expect(await source!.call("DBSIZE")).toBe(1);
   await sim.until("the key is deleted", async () => (await source!.call("DBSIZE")) === 0);
+});
+
+scenario("a replica that loses power with its master inherits a slot that has just moved", async (sim) => {
+  const directives = { appendonly: "yes", appendfsync: "always" };
+  const cluster = await startCluster(sim, { replicas: 1, directives });
+  const source = (await cluster.ownerOf(SLOT))!;
+  const target = cluster.servers.find((server) => server.isMaster && server !== source)!;
+  const replica = cluster.shardOf(target).find((server) => server !== target)!;
+  // The second move needs no new configEpoch, so no peer can tell the replica that it has missed one.
+  await migrateKeyByKey(cluster, source, target, SLOT + 1);
+  await sim.sleep(CONFIG_SAVED_MS);
+  await migrateKeyByKey(cluster, source, target, SLOT);
+  const hasLearned = async () => ownsSlot((await lineOf(replica, target))!, SLOT);
+  await sim.until("the replica knows the new owner", hasLearned, 5000, 1);
+  for (const server of [target, replica]) server.losePower();
+  await start(sim, replica);
+  expect(await hasLearned()).toBe(true);
+  await replica.must("CLUSTER", "FAILOVER", "FORCE");
+  await untilPromoted(sim, replica);
+  await start(sim, target);
+  await cluster.untilHealthy();
+  expect([(await cluster.ownerOf(SLOT))?.name, target.isMaster]).toEqual([replica.name, false]);
 });
