@@ -6,7 +6,7 @@
 import { EVENT_MODIFIED, EVENT_TS_ADD_DEST } from "../../abi";
 import { recordOf } from "../../kinds/extended";
 import { SAMPLE_BYTES, Sample } from "./chunk";
-import { Correction } from "./correction";
+import { Correction, countInexact } from "./correction";
 import { putSample, removeSamples } from "./edit";
 import { Journal } from "./journal";
 import { destinationOf, removeRule, sourceOf } from "./links";
@@ -104,16 +104,21 @@ function canReplaceLast(samples: Samples, rule: Rule): bool {
 
 function correct(samples: Samples, rule: Rule, destination: usize, time: u64, correction: Correction): bool {
   const start = rule.buckets().startOf(time);
-  const isLast = time == samples.last().time;
-  correction.countIfInexact(rule.aggregator, start == rule.start, isLast);
   if (start == rule.start) {
+    const isLast = time == samples.last().time;
+    const knowsLast = isLast || time < rule.summary().lastTime;
+    if (!correction.isExact(rule.aggregator, true, knowsLast)) countInexact();
     rule.isComplete = false;
     correction.applyToSummary(rule.summary(), time, isLast);
     return true;
   }
   const series = recordOf<Series>(destination);
   const known = series.samples.from(start, false);
-  if (known == null || known.time != start) return refresh(samples, rule, destination, time, time);
+  if (known == null || known.time != start) {
+    countInexact(); // only the samples that remain can fill the bucket
+    return refresh(samples, rule, destination, time, time);
+  }
+  if (!correction.isExact(rule.aggregator, false, false)) countInexact();
   const value = correction.applyToValue(rule.aggregator, known.value);
   return putSample(series, start, value) && Journal.notify(EVENT_TS_ADD_DEST, destination);
 }

@@ -12,6 +12,10 @@ export function seriesInexactCount(): u32 {
   return inexactCount;
 }
 
+export function countInexact(): void {
+  inexactCount++;
+}
+
 @unmanaged
 export class Correction {
   /** NaN if the time had no sample. */
@@ -58,12 +62,8 @@ export class Correction {
     return aggregator == Aggregator.Max && this.value > known ? this.value : known;
   }
 
-  /** Call once for each rule that the correction is applied to. */
-  countIfInexact(aggregator: Aggregator, isOpen: bool, isLast: bool): void {
-    if (!this.isExact(aggregator, isOpen, isLast)) inexactCount++;
-  }
-
-  private isExact(aggregator: Aggregator, isOpen: bool, isLast: bool): bool {
+  /** @param knowsLast true if the corrected summary has the bucket's last number */
+  isExact(aggregator: Aggregator, isOpen: bool, knowsLast: bool): bool {
     if (this.value == this.old) return true;
     switch (aggregator) {
       case Aggregator.Sum:
@@ -78,7 +78,7 @@ export class Correction {
       case Aggregator.Range:
         return isOpen && isNaN(this.old);
       case Aggregator.Last:
-        return isOpen && isLast;
+        return knowsLast;
       case Aggregator.Avg:
       case Aggregator.StdP:
       case Aggregator.StdS:

@@ -247,3 +247,29 @@ scenario("a node warns when a rule cannot apply a late sample exactly", async (s
   await sim.sleep(5000);
   expect(sim.lines.filter((line) => line.includes(warning))).toHaveLength(1);
 });
+
+scenario(
+  "a node warns when a late sample fills a missing bucket, but not when `last` stays exact",
+  async (sim) => {
+    const warning = "A compaction rule's result may be inexact";
+    const server = await startStandalone(sim, 1);
+    await check(server, [
+      ["TS.CREATE k RETENTION 50", "OK"],
+      ["TS.CREATE last", "OK"],
+      ["TS.CREATERULE k last AGGREGATION last 1000", "OK"],
+      ["TS.MADD k 0 100 k 990 2 k 980 7", "0, 990, 980"],
+      ["TS.GET last LATEST", "0, 2"],
+    ]);
+    await sim.sleep(5000);
+    expect(sim.lines.filter((line) => line.includes(warning))).toEqual([]);
+    const warned = untilLogged(sim, server, warning);
+    await check(server, [
+      ["TS.DELETERULE k last", "OK"],
+      ["TS.CREATE sum", "OK"],
+      ["TS.CREATERULE k sum AGGREGATION sum 1000", "OK"],
+      ["TS.MADD k 1000 1 k 995 7", "1000, 995"],
+      ["TS.RANGE sum - +", "0, 16"],
+    ]);
+    await warned;
+  },
+);
