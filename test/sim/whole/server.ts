@@ -28,6 +28,7 @@ export class Server {
   process: Process | undefined;
   /** Number of times the node was started. */
   starts = 0;
+  powerLosses = 0;
   /** True while an injected disk fault may make the node exit or refuse to start. */
   mayFailOnDisk = false;
   /** Called just before a process ends for any reason, while its node and its disk are still unchanged. */
@@ -166,6 +167,7 @@ export class Server {
   /** Crashes the machine. Its disk loses unsynced writes, and its peers are not notified. */
   losePower(): void {
     this.sim.note(`* power loss on ${this.name}`);
+    this.powerLosses++;
     this.sim.network.powerOff(this.host);
     this.#stopEmptyNode();
     this.#exit();

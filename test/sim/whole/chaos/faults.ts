@@ -48,7 +48,7 @@ export class Faults {
   readonly #rebooting = new Set<Server>();
   readonly counts = { clockSteps: 0, emptyNodes: 0, quickReboots: 0, outages: 0, outagesWithProgress: 0 };
   /** The servers of each current fault of the network, a process or a disk. */
-  readonly #affected = new Set<{ readonly servers: readonly Server[]; readonly cutsOnlyProxies: boolean }>();
+  readonly #affected = new Set<{ readonly servers: readonly Server[]; readonly sparesBus: boolean }>();
   proxies: readonly ProxyServer[] = [];
   #outage: Outage | undefined;
   /** While set, the next candidate of an election starts the outage. */
@@ -181,11 +181,11 @@ export class Faults {
 
   /** True if a fault other than a crash or an outage can delay the messages between two nodes. */
   get mayDelayBus(): boolean {
-    return this.#affected.values().some(({ cutsOnlyProxies }) => !cutsOnlyProxies);
+    return this.#affected.values().some(({ sparesBus }) => !sparesBus);
   }
 
-  async #affect(servers: readonly Server[], fault?: Promise<void>, cutsOnlyProxies = false): Promise<void> {
-    const entry = { servers: [...servers], cutsOnlyProxies };
+  async #affect(servers: readonly Server[], fault?: Promise<void>, sparesBus = false): Promise<void> {
+    const entry = { servers: [...servers], sparesBus };
     this.#affected.add(entry);
     await fault;
     void this.#sim.sleep(AFTERMATH_MS).then(() => this.#affected.delete(entry));
@@ -297,8 +297,9 @@ export class Faults {
     const preferred = all.filter(({ localPort, remotePort }) => localPort === PORT || remotePort === PORT);
     const sockets = preferred.length > 0 && this.#random.chance(0.7) ? preferred : all;
     if (sockets.length === 0) return;
-    const silence = silenceConnection(sim, this.#random.pick(sockets), this.#someTimeUpTo(MAX_SILENCE_MS));
-    await this.#affect([server], silence);
+    const socket = this.#random.pick(sockets);
+    const silence = silenceConnection(sim, socket, this.#someTimeUpTo(MAX_SILENCE_MS));
+    await this.#affect([server], silence, preferred.includes(socket));
   }
 
   async #partition(): Promise<void> {

@@ -83,30 +83,32 @@ test("a restart of the owner excuses the close of an earlier subscriber until th
   expect(closedAt(3000, 0, 1)).toEqual(["needless close"]);
 });
 
-test("a restart of the owner excuses the later close of a client whose request got no reply", () => {
-  const closedAfter = (operation: Partial<Operation>, takeoverAtMs: number) =>
+test("only a power loss excuses the later close of a client whose request got no reply", () => {
+  const closedAfter = (operation: Partial<Operation>, facts: Facts) =>
     violations([{ toMs: 3500, ...operation }], {
-      takeovers: around(takeoverAtMs),
+      ...facts,
       disturbances: around(1000),
       closes: [{ connection: 1, atMs: 3500 }],
     });
-  expect(closedAfter(UNANSWERED, 1100)).toEqual([]);
-  expect(closedAfter(UNANSWERED, 500)).toEqual(["needless close"]);
-  expect(closedAfter({ ...UNANSWERED, connection: 2 }, 1100)).toEqual(["needless close"]);
-  expect(closedAfter({ outcome: "acknowledged" }, 1100)).toEqual(["needless close"]);
+  const powerLosses = around(1100);
+  expect(closedAfter(UNANSWERED, { powerLosses })).toEqual([]);
+  expect(closedAfter(UNANSWERED, { powerLosses: around(500) })).toEqual(["needless close"]);
+  expect(closedAfter(UNANSWERED, { takeovers: around(1100) })).toEqual(["needless close"]);
+  expect(closedAfter({ ...UNANSWERED, connection: 2 }, { powerLosses })).toEqual(["needless close"]);
+  expect(closedAfter({ outcome: "acknowledged" }, { powerLosses })).toEqual(["needless close"]);
 });
 
-test("a slow peer excuses only the close of a subscriber, and only during a move", () => {
-  const closedAt = (atMs: number, toMs: number, connection = 2) =>
+test("a slow peer excuses only the close of a client that was subscribed during a move", () => {
+  const closedAt = (atMs: number, fields: Partial<Subscription> = {}) =>
     violations([], {
-      ...receiving([], { toMs }),
+      ...receiving([], fields),
       movesWithSlowPeer: around(1000),
-      closes: [{ connection, atMs }],
+      closes: [{ connection: 2, atMs }],
     });
-  expect(closedAt(1000, 1000)).toEqual([]);
-  expect(closedAt(2000, 2000)).toEqual(["needless close"]);
-  expect(closedAt(1000, 100)).toEqual(["needless close"]);
-  expect(closedAt(1000, 1000, 1)).toEqual(["needless close"]);
+  expect(closedAt(1400)).toEqual([]);
+  expect(closedAt(2000)).toEqual(["needless close"]);
+  for (const fields of [{ fromMs: 1300 }, { isUnsubscribed: true }, { connection: 1 }])
+    expect(closedAt(1400, fields)).toEqual(["needless close"]);
 });
 
 test("an element is popped once", () => {

@@ -155,19 +155,18 @@ function mayHaveLostSubscription(history: ProxyHistory, connection: number, atMs
 
 /** The proxy closes a subscriber that may have missed a message during a move. */
 function mayHaveMissedMessage(history: ProxyHistory, connection: number, atMs: number): boolean {
-  return (
-    overlaps(history.movesWithSlowPeer, atMs, atMs) &&
-    history.subscriptions.some((each) => each.connection === connection && each.toMs >= atMs - MAX_DELAY_MS)
-  );
+  const last = history.subscriptions.findLast((each) => each.connection === connection);
+  if (last === undefined || last.isUnsubscribed) return false;
+  return overlaps(history.movesWithSlowPeer, Math.max(last.fromMs, atMs - MAX_DELAY_MS), atMs);
 }
 
 /** A rebooted machine resets a shared link only at its next use, which can follow at any time. */
-function hasLostRequest({ operations, takeovers }: ProxyHistory, connection: number): boolean {
+function hasLostRequest({ operations, powerLosses }: ProxyHistory, connection: number): boolean {
   return operations.some(
     (each) =>
       each.connection === connection &&
       each.outcome === "unknown" &&
-      overlaps(takeovers, each.fromMs, each.toMs),
+      overlaps(powerLosses, each.fromMs, each.toMs),
   );
 }
 

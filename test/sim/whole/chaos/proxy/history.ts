@@ -62,7 +62,9 @@ export class ProxyHistory {
   readonly disturbances: Interval[] = [];
   /** When the master of the owner's shard was being replaced or restarted. */
   readonly takeovers: Interval[] = [];
-  /** When the slot got another owner while any node may have been too slow to number its messages. */
+  /** When a machine of the owner's shard lost power. */
+  readonly powerLosses: Interval[] = [];
+  /** When the slot changed its owner while a fault could delay the cluster bus. */
   readonly movesWithSlowPeer: Interval[] = [];
   /** When the owner's shard had two masters. */
   readonly splits: Interval[] = [];

@@ -9,7 +9,8 @@ import { type Interval, MAX_DELAY_MS, type ProxyHistory } from "./history.ts";
 
 const POLL_INTERVAL_MS = 10;
 const PROBE_INTERVAL_MS = 150;
-const PROBE_SCRIPT = "return redis.call('SET', KEYS[1], 1)";
+/** Without a fault, a MIGRATE ends much sooner. */
+const STALLED_MIGRATE_MS = 150;
 /** Time that the proxy gets to notice the end of a fault, or a new owner. */
 const GRACE_MS = 1500;
 
@@ -25,6 +26,9 @@ export class OwnerMonitor {
   readonly #ownersUntilMs = new Map<Shard, number>();
   readonly #masterStates = new Map<Shard, string>();
   readonly #resumeTimes = new Map<Shard, string>();
+  readonly #powerLosses = new Map<Server, number>();
+  /** The last poll at which each server had no MIGRATE in progress. */
+  readonly #withoutMigrateAtMs = new Map<Server, number>();
   #ownerIds = "";
   #busDelayedAtMs = -Infinity;
   #isStopped = false;
@@ -46,10 +50,7 @@ export class OwnerMonitor {
     }
   }
 
-  /**
-   * Writes to the owner directly. This finds what outlasts a fault, such as paused writes or missing replicas. The
-   * write is a script, because a script also waits while a fault of another shard stalls a MIGRATE.
-   */
+  /** Writes to the owner directly. This finds what outlasts a fault, such as paused writes or missing replicas. */
   async probe(): Promise<void> {
     const { sim } = this.cluster;
     const { slot, database } = this.place;
@@ -57,7 +58,7 @@ export class OwnerMonitor {
     while (!this.#isStopped) {
       const sinceMs = sim.nowMs;
       await sim.sleep(PROBE_INTERVAL_MS);
-      const reply = await router.send(slot, [["EVAL", PROBE_SCRIPT, 1, this.place.key("probe")]], database);
+      const reply = await router.send(slot, [["SET", this.place.key("probe"), 1]], database);
       if (reply !== "OK") this.#disturb(sinceMs);
     }
     router.close();
@@ -87,9 +88,13 @@ export class OwnerMonitor {
       const resumeTimes = masters.map(({ node }) => node?.cluster!.state.resumedAtMs).join();
       const hasResumed = resumeTimes !== (this.#resumeTimes.get(shard) ?? resumeTimes);
       this.#resumeTimes.set(shard, resumeTimes);
+      const hasLostPower = shard.filter((server) => this.#pollPower(server)).length > 0;
+      const hasStalledMigrate = shard.filter((server) => this.#pollMigrate(server)).length > 0;
       if (shard.some(({ id }) => ownerIds.has(id))) this.#ownersUntilMs.set(shard, nowMs + GRACE_MS);
       if (nowMs > (this.#ownersUntilMs.get(shard) ?? 0)) continue;
       if (isTakeover) extend(this.history.takeovers, sinceMs, nowMs);
+      if (hasLostPower) extend(this.history.powerLosses, sinceMs, nowMs);
+      if (hasStalledMigrate) this.#disturb(sinceMs - STALLED_MIGRATE_MS);
       if (masters.length > 1) extend(this.history.splits, sinceMs, nowMs + POLL_INTERVAL_MS);
       if (!isTakeover && !hasResumed && !shard.some((server) => this.#isImpaired(server))) continue;
       this.#disturb(sinceMs);
@@ -101,9 +106,25 @@ export class OwnerMonitor {
   #recordMove(sinceMs: number, ownerIds: string): void {
     const { nowMs } = this.cluster.sim;
     if (this.faults.mayDelayBus) this.#busDelayedAtMs = nowMs;
-    if (ownerIds !== this.#ownerIds && nowMs <= this.#busDelayedAtMs + GRACE_MS)
-      extend(this.history.movesWithSlowPeer, sinceMs, nowMs + MAX_DELAY_MS);
+    if (ownerIds !== this.#ownerIds && nowMs <= this.#busDelayedAtMs + MAX_DELAY_MS)
+      extend(this.history.movesWithSlowPeer, sinceMs, nowMs + POLL_INTERVAL_MS);
     this.#ownerIds = ownerIds;
+  }
+
+  /** Returns true if the server has lost power since the last poll. */
+  #pollPower(server: Server): boolean {
+    const known = this.#powerLosses.get(server) ?? 0;
+    this.#powerLosses.set(server, server.powerLosses);
+    return server.powerLosses > known;
+  }
+
+  /** Returns true if a fault stalls a MIGRATE of the server. Every script on that server waits meanwhile. */
+  #pollMigrate(server: Server): boolean {
+    const { servers, sim } = this.cluster;
+    if (server.node?.layers.migration.migration.inFlight.isEmpty ?? true)
+      this.#withoutMigrateAtMs.set(server, sim.nowMs);
+    const isLate = sim.nowMs - (this.#withoutMigrateAtMs.get(server) ?? sim.nowMs) > STALLED_MIGRATE_MS;
+    return isLate && servers.some((one) => this.#isImpaired(one));
   }
 
   #isImpaired(server: Server): boolean {
