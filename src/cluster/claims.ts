@@ -185,10 +185,10 @@ export function applyClaim(
     });
   if (changed) {
     // If this shard has lost slots, write nodes.conf before continuing. Do the same if this node's master has
-    // gained slots: a replica that forgets them and is promoted leaves them to the old master, which splits the
-    // shard. Other changes can be saved later, because they can be learned again after a crash. Slots that this
-    // node was handing over in an atomic slot migration need no immediate save either. nodes.conf already lists
-    // them as `leaving`, so they are not served after a restart.
+    // gained slots. If a replica forgets those slots and is promoted, the old master keeps them, and the shard has
+    // two masters. Other changes can be saved later, because they can be learned again after a crash. Slots that
+    // this node was handing over in an atomic slot migration need no immediate save either. nodes.conf already
+    // lists them as `leaving`, so they are not served after a restart.
     if (lost.length > transferred.length || claimant === myShardMaster) step.saveWithoutFsync();
     else step.saveSoon();
     // Only this master sends its first slots, and a replica that has forgotten them cannot replace it.

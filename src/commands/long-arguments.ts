@@ -18,7 +18,7 @@ const STRING_LIMIT_MESSAGE = /^(Cannot create a string longer than|Invalid strin
 
 /**
  * Returns true if an argument is too long that becomes a string outside the command's handler: a key, or the
- * name after the command's own. The channels of a subscription count too, because it must not fail halfway.
+ * name after the command's own. Also checks every channel, because a subscription must not fail halfway.
  */
 export function hasOverlongName(table: CommandTable, id: number, args: Args): boolean {
   const isOverlong = (index: number): boolean => args.length(index) > MAX_TEXT_BYTES;

@@ -1,5 +1,5 @@
 // Power failures just after a migration. The source deletes its keys, so the target must have them on disk first.
-// The source must remember that it no longer owns the slot, and the target's replica that its master does.
+// The source and the target's replicas must remember the slot's new owner.
 import { expect, spyOn, test } from "bun:test";
 import { slotOf } from "../../../support/load/slots.ts";
 import { pickSeed } from "../../../support/random.ts";
@@ -112,13 +112,13 @@ scenario("a source deletes a migrated slot's keys once it can save the new owner
   await sim.until("the key is deleted", async () => (await source!.call("DBSIZE")) === 0);
 });
 
-scenario("a replica that loses power with its master inherits a slot that has just moved", async (sim) => {
+scenario("a replica that loses power with its master keeps a slot that has just migrated", async (sim) => {
   const directives = { appendonly: "yes", appendfsync: "always" };
   const cluster = await startCluster(sim, { replicas: 1, directives });
   const source = (await cluster.ownerOf(SLOT))!;
   const target = cluster.servers.find((server) => server.isMaster && server !== source)!;
   const replica = cluster.shardOf(target).find((server) => server !== target)!;
-  // The second move needs no new configEpoch, so no peer can tell the replica that it has missed one.
+  // The second move needs no new configEpoch, so no peer sends the replica an UPDATE.
   await migrateKeyByKey(cluster, source, target, SLOT + 1);
   await sim.sleep(CONFIG_SAVED_MS);
   await migrateKeyByKey(cluster, source, target, SLOT);
