@@ -44,6 +44,7 @@ import {
   SLAB,
   freeRun,
   hasRun,
+  hasRunsFor,
   heapPages,
   initPages,
   link,
@@ -312,12 +313,13 @@ export function canAllocate(small: f64, large: f64, wideBlocks: f64 = Infinity):
   const isAmple = hasRun((pages + sizeClassCount) << 3);
   const widePages = isAmple ? 0 : widePagesFor(small + large, wideBlocks);
   const classPages = isAmple ? sizeClassCount : narrowPagesFor(small) + widePages;
-  // One-page slabs fit anywhere, and take the shortest runs first. Large blocks need a run that is long enough for
-  // everything.
+  // One-page slabs fit anywhere, and take the shortest runs first. Large blocks need a run even after all slabs have
+  // been taken. If they lack one, the host tries to make a single run for everything.
   const run = large > <f64>PAGE ? pages + classPages : widePages != 0 ? pages + widePages : 1;
+  const longest = min(run, pages + widePages);
   pages += classPages - min(classPages, lendablePages());
   while (!hasRun(run) && reclaim()) {}
-  if (!mayTake(pages, 0) || !hasRun(run)) {
+  if (!mayTake(pages, 0) || !hasRunsFor(run, longest)) {
     reportLack(pages, 0, run);
     return false;
   }

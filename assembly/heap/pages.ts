@@ -296,6 +296,28 @@ export function hasRun(length: u32): bool {
   return length <= freePagesAtEnd() + growablePages() || findRun(length) != 0;
 }
 
+/**
+ * Returns true if `total` pages can be allocated in any order, in blocks of at most `length` pages. An allocation
+ * never divides a run, so each allocated page removes at most one of the places where such a block can start.
+ */
+export function hasRunsFor(total: u32, length: u32): bool {
+  if (hasRun(total)) return true;
+  const last = freePagesAtEnd();
+  // The loop counts the last run, but without the pages by which memory may grow.
+  let starts = startsIn(last + growablePages(), length) - startsIn(last, length);
+  for (let bin: u32 = 31 - clz(length); bin <= 16; bin++) {
+    let page = load<u32>(RUNS + (bin << 2));
+    for (; page != 0 && starts <= total - length; page = <u32>load<u16>(Page.record(page), NEXT))
+      starts += startsIn(Page.span(page), length);
+  }
+  return starts > total - length;
+}
+
+/** Returns the number of pages in a run at which a block of `length` pages can start. */
+function startsIn(run: u32, length: u32): u32 {
+  return run < length ? 0 : run - length + 1;
+}
+
 function freePagesAtEnd(): u32 {
   const last = Page.record(pages - 1);
   return load<u8>(last, KIND) == FREE ? load<u32>(last, FIRST) : 0;

@@ -1,7 +1,7 @@
 // Tests the WebAssembly engine at its memory limit: a command that does not fit must fail without changing
 // anything.
 import { expect, test } from "bun:test";
-import { REFUSED_OUT_OF_MEMORY } from "../../../assembly/abi.ts";
+import { PAGE_BYTES, REFUSED_OUT_OF_MEMORY } from "../../../assembly/abi.ts";
 import { OUT_OF_MEMORY } from "../../../src/resp/errors.ts";
 import { bytesOf, Keyspace } from "../../support/engine/keyspace.ts";
 import { seeded, type Random } from "../../support/random.ts";
@@ -112,4 +112,26 @@ test("large writes of every type succeed after full memory has been freed", () =
     space.run("mset", "a", large, "b", large),
   ];
   expect(replies).toEqual([":1\r\n", ":1\r\n", ":1\r\n", ":1\r\n", "+OK\r\n"]);
+});
+
+test("a write with large and small elements fits in short runs of free pages, or changes nothing", async () => {
+  await seeded((random) => {
+    const space = new Keyspace(random.seed, 4 * LIMIT);
+    const { memory } = space;
+    space.put("k", "v");
+    const pages: number[] = [];
+    while (memory.ceiling.availableBytes > 0) pages.push(memory.alloc(PAGE_BYTES));
+    const distance = random.between(40, 60);
+    for (const [i, page] of pages.entries()) if (i % distance !== 0) memory.free(page);
+    let count = 0;
+    for (; ; count++) {
+      const sizes = [70_000, 40_000, ...Array.from({ length: 8 }, () => 2 ** (12 * random.unit()))];
+      const pairs = sizes.flatMap((size, i) => [`f${i}`, "v".repeat(size)]);
+      const reply = space.run("hset", `hash${count}`, ...pairs);
+      if (reply === REFUSED_OUT_OF_MEMORY) break;
+      expect(reply).toBe(`:${sizes.length}\r\n`);
+    }
+    expect(count).toBeGreaterThan(10);
+    expect(space.keys.databases.size()).toBe(count + 1);
+  });
 });
