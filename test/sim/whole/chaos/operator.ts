@@ -1,7 +1,7 @@
 // The operator: runs failovers, slot migrations, AOF rewrites and membership changes while faults strike.
 import type { Random } from "../../../support/random.ts";
 import type { Simulation } from "../../io/simulation.ts";
-import { type Cluster, ownsSlot, viewOf } from "../cluster.ts";
+import { type Cluster, ownsSlot, type Shard, viewOf } from "../cluster.ts";
 import { isError, PORT } from "../connection.ts";
 import { isFinished, migrateKeyByKey, migrationStates } from "../migrations.ts";
 import type { Server } from "../server.ts";
@@ -44,8 +44,8 @@ export class Operator {
   readonly #random: Random;
   readonly #background: Promise<void>[] = [];
   readonly #removed: Server[] = [];
-  /** The target of each interrupted key-by-key migration, by slot. */
-  readonly #interruptedTargets = new Map<number, Server>();
+  /** The target's shard of each interrupted key-by-key migration, by slot. */
+  readonly #interruptedTargets = new Map<number, Shard>();
   readonly #movedKeys: MovedKeys;
   /** The server through which a new node is joining. It must not be removed meanwhile. */
   #joinEntry: Server | undefined;
@@ -227,7 +227,7 @@ export class Operator {
     );
     for (const history of histories) history.wasInterrupted = wasInterrupted;
     for (const history of moved) history.keyMigrationEndedAtMs = this.#sim.nowMs;
-    if (wasInterrupted) this.#interruptedTargets.set(slot, target);
+    if (wasInterrupted) this.#interruptedTargets.set(slot, shards[1]!);
     else this.counts.keyMigrations++;
     const mayTruncate = this.profile.crashes === "any" && this.profile.directives["appendfsync"] !== "always";
     if (mayTruncate && !wasInterrupted)
@@ -235,27 +235,34 @@ export class Operator {
   }
 
   /**
-   * A target that was replaced before its replica learned of SETSLOT NODE stays a master, with only the
-   * imported slots. Moves those slots to the promoted replica, as docs/operators/moving-slots.md advises.
+   * If a replica is promoted before it has learned of SETSLOT NODE, the shard gets a second master with only the
+   * imported slots: the target, or a replica that knew of them. Moves those slots to the other master, as
+   * docs/operators/moving-slots.md advises.
    */
   async mergeSplitShards(survivors: Survivors): Promise<void> {
-    const { cluster } = this;
-    for (const target of new Set(this.#interruptedTargets.values())) {
-      const successor = cluster.shardOf(target).find((one) => one !== target && one.isMaster);
-      if (!target.isMaster || successor === undefined || (await survivors.agreementProblem()) !== undefined)
-        continue;
-      const ranges = (await viewOf(target)).find(({ id }) => id === target.id)?.ranges ?? [];
-      const slots = ranges.flatMap(([from, to]) => Array.from({ length: to - from + 1 }, (_, i) => from + i));
-      if (slots.length === 0 || slots.some((slot) => this.#interruptedTargets.get(slot) !== target)) continue;
-      this.#sim.note(`* merge ${target.name} into the shard of ${successor.name}`);
-      const requireAcks = (count: string | number): Promise<unknown> =>
-        Promise.all([target, successor].map((one) => one.must("CONFIG", "SET", "cluster-write-acks", count)));
-      await requireAcks(0);
-      // The last SETSLOT fails if the target has already become a replica. The caller checks the result.
-      for (const slot of slots) await migrateKeyByKey(cluster, target, successor, slot).catch(() => {});
-      void (await target.call("CLUSTER", "REPLICATE", successor.id));
-      await requireAcks(this.profile.directives["cluster-write-acks"] ?? 0);
-    }
+    for (const shard of new Set(this.#interruptedTargets.values()))
+      for (const extra of shard) {
+        const main = shard.find((one) => one !== extra && one.isMaster);
+        if (!extra.isMaster || main === undefined || (await survivors.agreementProblem()) !== undefined)
+          continue;
+        const ranges = (await viewOf(extra)).find(({ id }) => id === extra.id)?.ranges ?? [];
+        const slots = ranges.flatMap(([from, to]) =>
+          Array.from({ length: to - from + 1 }, (_, i) => from + i),
+        );
+        const wasImported = (slot: number): boolean => this.#interruptedTargets.get(slot) === shard;
+        if (slots.length > 0 && slots.every(wasImported)) await this.#merge(extra, main, slots);
+      }
+  }
+
+  async #merge(extra: Server, main: Server, slots: readonly number[]): Promise<void> {
+    this.#sim.note(`* merge ${extra.name} into the shard of ${main.name}`);
+    const requireAcks = (count: string | number): Promise<unknown> =>
+      Promise.all([extra, main].map((one) => one.must("CONFIG", "SET", "cluster-write-acks", count)));
+    await requireAcks(0);
+    // The last SETSLOT fails if `extra` has already become a replica. The caller checks the result.
+    for (const slot of slots) await migrateKeyByKey(this.cluster, extra, main, slot).catch(() => {});
+    void (await extra.call("CLUSTER", "REPLICATE", main.id));
+    await requireAcks(this.profile.directives["cluster-write-acks"] ?? 0);
   }
 
   /** Adds a replica to a shard. In a cluster without replicas, adds a master without slots. */
