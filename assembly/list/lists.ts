@@ -62,7 +62,8 @@ function push(atFront: bool, isForExisting: bool): i32 {
   }
   const count = Args.count() - 2;
   const bytes = bytesToPush();
-  if (count > 1 && !hasRoomToPush(bytes, count)) return REFUSED_OUT_OF_MEMORY;
+  const bytesWithKey = <u32>min(<u64>bytes + keyLength, <u64>u32.MAX_VALUE);
+  if (count > 1 && !hasRoomToPush(bytesWithKey, count)) return REFUSED_OUT_OF_MEMORY;
   if (found == 0 && !createList(Args.slot(), key, keyLength, bytes)) return REFUSED_OUT_OF_MEMORY;
   if (!pushArguments(atFront)) {
     if (List.count() == 0) removeFound(Args.slot());

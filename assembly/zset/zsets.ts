@@ -148,8 +148,8 @@ function hasRoomForPairs(first: u32): bool {
     cost += memberCost(Args.length(i));
     bytes += Args.length(i) + MAX_LINE_BYTES;
   }
-  // A growing listpack may be reallocated several times.
-  return canAllocate(cost, changeCost(zset) + bytes * 4);
+  // A growing listpack may be reallocated several times, together with its key.
+  return canAllocate(cost, changeCost(zset) + bytes * 4 + <f64>Args.length(1) * 2);
 }
 
 /**

@@ -114,13 +114,18 @@ test("large writes of every type succeed after full memory has been freed", () =
   expect(replies).toEqual([":1\r\n", ":1\r\n", ":1\r\n", ":1\r\n", "+OK\r\n"]);
 });
 
+function takeAllPages({ memory }: Keyspace): number[] {
+  const pages: number[] = [];
+  while (memory.ceiling.availableBytes > 0) pages.push(memory.alloc(PAGE_BYTES));
+  return pages;
+}
+
 test("a write with large and small elements fits in short runs of free pages, or changes nothing", async () => {
   await seeded((random) => {
     const space = new Keyspace(random.seed, 4 * LIMIT);
     const { memory } = space;
     space.put("k", "v");
-    const pages: number[] = [];
-    while (memory.ceiling.availableBytes > 0) pages.push(memory.alloc(PAGE_BYTES));
+    const pages = takeAllPages(space);
     const distance = random.between(40, 60);
     for (const [i, page] of pages.entries()) if (i % distance !== 0) memory.free(page);
     let count = 0;
@@ -134,4 +139,28 @@ test("a write with large and small elements fits in short runs of free pages, or
     expect(count).toBeGreaterThan(10);
     expect(space.keys.databases.size()).toBe(count + 1);
   });
+});
+
+test.each([
+  ["zadd", "zcard", (element: string) => ["1", element]],
+  ["hset", "hlen", (element: string) => [element, "v"]],
+  ["rpush", "llen", (element: string) => [element]],
+  ["sadd", "scard", (element: string) => [element]],
+] as const)("%s counts the memory of a long key before it changes anything", (write, count, argsOf) => {
+  const space = new Keyspace(1, 5 * LIMIT);
+  const { memory } = space;
+  const keyPages = 120;
+  const key = "k".repeat(keyPages * PAGE_BYTES - 1500);
+  const args = ["a", "b", "c"].flatMap((letter) => argsOf(letter.repeat(70_000)));
+  space.put("k", "v");
+  for (let freePages = keyPages; freePages < keyPages + 12; freePages++) {
+    space.request(write, key, ...args);
+    const run = memory.alloc(freePages * PAGE_BYTES);
+    const pages = takeAllPages(space);
+    memory.free(run);
+    const reply = space.run(write, key, ...args);
+    for (const page of pages) memory.free(page);
+    expect(space.run(count, key)).toBe(reply === REFUSED_OUT_OF_MEMORY ? ":0\r\n" : ":3\r\n");
+    space.keys.delete(space.args.at(1));
+  }
 });
