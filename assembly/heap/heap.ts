@@ -313,13 +313,14 @@ export function canAllocate(small: f64, large: f64, wideBlocks: f64 = Infinity):
   const isAmple = hasRun((pages + sizeClassCount) << 3);
   const widePages = isAmple ? 0 : widePagesFor(small + large, wideBlocks);
   const classPages = isAmple ? sizeClassCount : narrowPagesFor(small) + widePages;
-  // One-page slabs fit anywhere, and take the shortest runs first. Large blocks need a run even after all slabs have
-  // been taken. If they lack one, the host tries to make a single run for everything.
+  // One-page slabs fit anywhere, and take the shortest runs first. If no run would remain for the large blocks, the
+  // host tries to make one run for everything.
   const run = large > <f64>PAGE ? pages + classPages : widePages != 0 ? pages + widePages : 1;
-  const longest = min(run, pages + widePages);
+  const longest = min(run, pages + widePages); // no block or slab is longer
   pages += classPages - min(classPages, lendablePages());
-  while (!hasRun(run) && reclaim()) {}
-  if (!mayTake(pages, 0) || !hasRunsFor(run, longest)) {
+  const hadRuns = hasRunsFor(run, longest);
+  while (!hadRuns && !hasRun(run) && reclaim()) {}
+  if (!mayTake(pages, 0) || !(hadRuns || hasRunsFor(run, longest))) {
     reportLack(pages, 0, run);
     return false;
   }

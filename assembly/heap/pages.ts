@@ -298,7 +298,8 @@ export function hasRun(length: u32): bool {
 
 /**
  * Returns true if `total` pages can be allocated in any order, in blocks of at most `length` pages. An allocation
- * never divides a run, so each allocated page removes at most one of the places where such a block can start.
+ * takes the first pages of a run, so each allocated page removes at most one place where such a block can start.
+ * @param length at most `total`
  */
 export function hasRunsFor(total: u32, length: u32): bool {
   if (hasRun(total)) return true;
