@@ -115,7 +115,8 @@ function correct(samples: Samples, rule: Rule, destination: usize, time: u64, co
   const series = recordOf<Series>(destination);
   const known = series.samples.from(start, false);
   if (known == null || known.time != start) {
-    countInexact(); // only the samples that remain can fill the bucket
+    // Only the remaining samples can fill the bucket, unless it has expired in the destination too.
+    if (start >= series.samples.minTime()) countInexact();
     return refresh(samples, rule, destination, time, time);
   }
   if (!correction.isExact(rule.aggregator, false, false)) countInexact();

@@ -249,7 +249,7 @@ scenario("a node warns when a rule cannot apply a late sample exactly", async (s
 });
 
 scenario(
-  "a node warns when a late sample fills a missing bucket, but not when `last` stays exact",
+  "a node warns when a late sample fills a missing bucket, but not when the result is exact",
   async (sim) => {
     const warning = "A compaction rule's result may be inexact";
     const server = await startStandalone(sim, 1);
@@ -259,6 +259,11 @@ scenario(
       ["TS.CREATERULE k last AGGREGATION last 1000", "OK"],
       ["TS.MADD k 0 100 k 990 2 k 980 7", "0, 990, 980"],
       ["TS.GET last LATEST", "0, 2"],
+      ["TS.CREATE long RETENTION 1500", "OK"],
+      ["TS.CREATE short RETENTION 10", "OK"],
+      ["TS.CREATERULE long short AGGREGATION sum 1000", "OK"],
+      ["TS.MADD long 900 1 long 1100 1 long 2100 1 long 950 7", "900, 1100, 2100, 950"],
+      ["TS.RANGE short - +", "1000, 1"],
     ]);
     await sim.sleep(5000);
     expect(sim.lines.filter((line) => line.includes(warning))).toEqual([]);
