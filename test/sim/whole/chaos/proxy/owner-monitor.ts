@@ -9,7 +9,7 @@ import { type Interval, MAX_DELAY_MS, type ProxyHistory } from "./history.ts";
 
 const POLL_INTERVAL_MS = 10;
 const PROBE_INTERVAL_MS = 150;
-/** Without a fault, a MIGRATE ends much sooner. */
+/** A MIGRATE that takes longer than this counts as stalled. */
 const STALLED_MIGRATE_MS = 150;
 /** Time that the proxy gets to notice the end of a fault, or a new owner. */
 const GRACE_MS = 1500;
