@@ -101,13 +101,19 @@ export class PubSubHub implements MasterWatcher {
   #move(topic: Topic): boolean {
     const { feeds, required, needsAllFeeds } = topic;
     const working = new Set(feeds.filter((feed) => isActive(topic, feed)));
+    if (topic.overlap?.hasEnded === true) topic.overlap = undefined;
+    const { sources = [], subscribedSources = [] } = topic.overlap ?? {};
     this.#subscribeTopic(topic);
-    // A source that remains a feed was replaced because it has failed.
-    const hasFailed = required[0] !== topic.required[0] && topic.feeds.includes(required[0]!);
+    // A former source that has stayed subscribed also has every message of the source that has replaced it.
+    const hasReturned = subscribedSources.includes(topic.required[0]!);
+    // Any other source that remains a feed has failed, or has not delivered its last messages.
+    const hasFailed = [...sources, ...(hasReturned ? [] : required)].some(
+      (feed) => feed !== topic.required[0] && topic.feeds.includes(feed),
+    );
     let isComplete = !(hasFailed && this.#isBroadcast(topic));
     for (const feed of topic.feeds) topic.overlap?.feeds.delete(feed);
     for (const feed of feeds.filter((each) => !topic.feeds.includes(each))) {
-      const isNeeded = needsAllFeeds || required.includes(feed);
+      const isNeeded = needsAllFeeds || (required.includes(feed) && !hasReturned);
       if (isNeeded && working.has(feed))
         (topic.overlap ??= new Overlap(topic)).add(feed, feed === required[0]);
       else {
@@ -303,7 +309,8 @@ export class PubSubHub implements MasterWatcher {
     for (const topic of this.#topics.values()) {
       const { overlap } = topic;
       if (overlap === undefined) continue;
-      if (!overlap.advance(TICK_MS, isConfirmed(topic))) {
+      overlap.advance(TICK_MS, isConfirmed(topic));
+      if (!overlap.hasEnded) {
         if (overlap.ageMs < MAX_SILENCE_MS) continue;
         overlap.unsubscribe();
         disconnectClients([topic], `its subscription did not reach another node within ${MAX_SILENCE_MS} ms`);
@@ -345,13 +352,17 @@ export class PubSubHub implements MasterWatcher {
     // A transaction, a script or a notification publishes on the shard of its keys.
     if (redirects === undefined) return [topic.kind === "pattern" ? shards : [owner], shards];
     if (topic.kind === "shard") return [[owner], []];
-    // Any node supplies a cluster's broadcasts. A topic keeps its source for as long as possible.
-    const candidates = [...topic.required.map(({ shard }) => shard), ...this.#feeds.keys(), ...shards];
+    const masters = [...shards, ...redirects.newMasters];
+    const isUsable = (shard: ProxyShard): boolean => !BroadcastSource.of(shard).isAvoided;
+    // Any node supplies a cluster's broadcasts. A topic keeps its source for as long as possible, and returns to a
+    // former source whose last messages may still be in transit.
+    const known = [...(topic.overlap?.subscribedSources ?? []), ...topic.required].map(({ shard }) => shard);
     const source =
-      candidates.find((shard) => shards.includes(shard) && !BroadcastSource.of(shard).isAvoided) ??
+      known.find((shard) => masters.includes(shard) && isUsable(shard)) ??
+      [...this.#feeds.keys(), ...shards].find((shard) => shards.includes(shard) && isUsable(shard)) ??
       shards.find((shard) => this.#feeds.get(shard)?.isConnected) ??
       shards[0]!;
-    if (mayReceiveNotifications(topic)) return [[source], [...shards, ...redirects.newMasters]];
+    if (mayReceiveNotifications(topic)) return [[source], masters];
     // A hub with its own login serves one client, which the nodes' PUBSUB NUMSUB must count once.
     return [[source], this.owner === undefined ? [owner] : []];
   }

@@ -21,6 +21,20 @@ export class Overlap {
 
   constructor(private readonly topic: { readonly kind: TopicKind; readonly name: string }) {}
 
+  /** The former feeds that have supplied a cluster's broadcasts. */
+  get sources(): SubscriberLink[] {
+    return [...this.feeds].filter(([, isSource]) => isSource).map(([feed]) => feed);
+  }
+
+  get subscribedSources(): SubscriberLink[] {
+    return this.sources.filter((feed) => feed.isSubscribed(this.topic.kind, this.topic.name));
+  }
+
+  /** True once the former feeds have delivered their last message. */
+  get hasEnded(): boolean {
+    return this.#catchUpChecks?.every((hasCaughtUp) => hasCaughtUp()) === true;
+  }
+
   add(feed: SubscriberLink, isSource: boolean): void {
     this.feeds.set(feed, isSource);
     this.ageMs = this.#confirmedMs = 0;
@@ -44,12 +58,10 @@ export class Overlap {
     return surplus * side >= 0;
   }
 
-  /** Returns true once the former feeds have delivered their last message. */
-  advance(elapsedMs: number, isConfirmed: boolean): boolean {
+  advance(elapsedMs: number, isConfirmed: boolean): void {
     this.ageMs += elapsedMs;
     this.#confirmedMs = isConfirmed ? this.#confirmedMs + elapsedMs : 0;
     if (this.#confirmedMs >= TRANSIT_MS && this.#catchUpChecks === undefined) this.unsubscribe();
-    return this.#catchUpChecks?.every((hasCaughtUp) => hasCaughtUp()) === true;
   }
 
   unsubscribe(): void {

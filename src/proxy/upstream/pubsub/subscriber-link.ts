@@ -73,6 +73,10 @@ export class SubscriberLink {
     return this.#isReady;
   }
 
+  isSubscribed(kind: TopicKind, name: string): boolean {
+    return this.#subscriptions[kind].has(name);
+  }
+
   subscribe(kind: TopicKind, name: string): void {
     this.#subscriptions[kind].add(name);
     if (this.#client === undefined) this.#reconnect();

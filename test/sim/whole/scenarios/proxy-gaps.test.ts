@@ -111,6 +111,28 @@ scenario("a client gets each message once through a planned failover", async (si
   expect(subscriber.isClosed).toBe(false);
 });
 
+for (const verb of ["SUBSCRIBE", "PSUBSCRIBE"])
+  scenario(
+    `after ${verb}, a late message arrives if its source loses its role and regains it`,
+    async (sim) => {
+      const { cluster, proxy, other } = await startBoth(sim, {}, 1);
+      const subscriber = await subscribe(proxy, verb);
+      const client = await proxy.connect();
+      const [, port] = /addr=\S+:(\d+)/.exec(String(await other.must("CLIENT", "LIST", "TYPE", "pubsub")))!;
+      const feed = [...sim.network.sockets].find(({ remotePort }) => remotePort === Number(port))!;
+      const endSilence = feed.silence();
+      await other.must("PUBLISH", CHANNEL, "m");
+      for (let i = 0; i < 2; i++) {
+        await failOver(sim, cluster.shardOf(other));
+        await client.must("GET", CHANNEL);
+        await sim.sleep(150);
+      }
+      endSilence();
+      await sim.sleep(6000);
+      expect([subscriber.isClosed, subscriber.messages]).toEqual([false, ["m"]]);
+    },
+  );
+
 scenario("a client gets each message once while its source loses all its slots", async (sim) => {
   const { cluster, proxy, other, owner } = await startBoth(sim);
   const subscriber = await subscribe(proxy);
