@@ -182,6 +182,7 @@ class Machine implements ClusterMachine {
     this.#health = new Health(nowMs, wasServing && this.state.nodes.size > 1);
     this.state.configure(options);
     this.state.solo = isAlone(this.state);
+    this.state.hasNeverReplicated = self === undefined;
     this.#isNew = self === undefined || saved.isAddressUnchecked === true;
     if (this.state.solo && saved.conflictPort === options.port)
       this.state.addressCheck = { phase: "conflict" };
@@ -324,6 +325,7 @@ class Machine implements ClusterMachine {
     if (isReplica(state.myself) && hasData !== state.replication.offset > 0) step.pending.announce = true;
     if (facts.masterLinkUp && !state.replication.masterLinkUp) noteResync(step);
     state.hasSyncedWithMaster ||= facts.masterLinkUp;
+    if (hasData || facts.masterLinkUp || facts.acked !== undefined) state.hasNeverReplicated = false;
     if (facts.masterLinkUp) state.formerMasterEpoch = 0;
     if (facts.masterLinkUp || facts.isLoadingFullSync === true) state.isPredecessor = false;
     const masterLastSeenAtMs =

@@ -133,8 +133,9 @@ export function sendStatus(
   token: string,
   position = positionOf(step),
 ): void {
-  const { myself, replication } = step.state;
-  let completeness = INCOMPLETE;
+  const { hasNeverReplicated, myself, replication } = step.state;
+  // A new node must not count as missing. It has none of the writes, so the quorum is the same as without it.
+  let completeness = hasNeverReplicated ? COMPLETE : INCOMPLETE;
   if (position.epoch >= 0 && replication.acked?.isComplete === true)
     completeness = replication.acked.isInSync || myself.masterId !== node.id ? IN_SYNC : COMPLETE;
   const words = [token, position.replId, position.epoch, position.offset, completeness];

@@ -165,3 +165,20 @@ bedScenario(
     expect(await bed.call(bed.ownerOf(0)!, "GET {b}new")).toBe("1");
   },
 );
+
+bedScenario(
+  "a new replica that has never synced does not count as a second missing node",
+  { ...layoutWith([2, 0, 0], DURABLE), spares: 1 },
+  async (bed) => {
+    const writer = await SetWriter.start(bed, 0, 300);
+    writer.stop();
+    await bed.sim.sleep(500);
+    bed.pause("r0a");
+    bed.kill("m0");
+    await bed.must("s0", `CLUSTER REPLICATE ${bed.server("m0").id}`);
+    bed.restart("m0");
+    await bed.sim.sleep(PROGRESS_MS);
+    await SetWriter.start(bed, 1, 0);
+    await writer.verify(bed.masterOf("s0")!);
+  },
+);
