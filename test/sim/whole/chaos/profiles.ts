@@ -153,7 +153,8 @@ export function profileOf(seed: number, random: Random): Profile {
   const tuning: Directives = {
     ...timeoutsFor(variant, outage, random),
     ...(pinsDatabases && { "cluster-pinned-databases": "yes" }),
-    ...(fillsMemory && { "memory-ceiling": "16mb" }),
+    // Below this size, the slot directories of the pinned and staging databases can fill a node without any ballast.
+    ...(fillsMemory && { "memory-ceiling": "18mb" }),
     "busy-reply-threshold": 50,
     "cluster-fast-fail": variant.crashes !== "none" && random.chance(0.3) ? "yes" : "no",
     "cluster-node-timeout": variant.crashes === "none" ? 5000 : random.pick([500, 800]),
