@@ -101,20 +101,18 @@ export class PubSubHub implements MasterWatcher {
   #move(topic: Topic): boolean {
     const { feeds, required, needsAllFeeds } = topic;
     const working = new Set(feeds.filter((feed) => isActive(topic, feed)));
-    if (topic.overlap?.hasEnded === true) topic.overlap = undefined;
-    const { sources = [], subscribedSources = [] } = topic.overlap ?? {};
     this.#subscribeTopic(topic);
-    // A former source that has stayed subscribed also has every message of the source that has replaced it.
-    const hasReturned = subscribedSources.includes(topic.required[0]!);
-    // Any other source that remains a feed has failed, or has not delivered its last messages.
-    const hasFailed = [...sources, ...(hasReturned ? [] : required)].some(
-      (feed) => feed !== topic.required[0] && topic.feeds.includes(feed),
-    );
+    // A source that remains a feed was replaced because it has failed.
+    const hasFailed = required[0] !== topic.required[0] && topic.feeds.includes(required[0]!);
     let isComplete = !(hasFailed && this.#isBroadcast(topic));
-    for (const feed of topic.feeds) topic.overlap?.feeds.delete(feed);
+    // A former source that returns as an optional feed stays in the overlap, because it may have late messages.
+    const wasSource = (feed: SubscriberLink): boolean => topic.overlap?.feeds.get(feed) === true;
+    for (const feed of topic.feeds)
+      if (feed === topic.required[0] || !wasSource(feed)) topic.overlap?.feeds.delete(feed);
     for (const feed of feeds.filter((each) => !topic.feeds.includes(each))) {
-      const isNeeded = needsAllFeeds || (required.includes(feed) && !hasReturned);
-      if (isNeeded && working.has(feed))
+      const isNeeded = needsAllFeeds || required.includes(feed);
+      if (wasSource(feed)) topic.overlap!.add(feed, true);
+      else if (isNeeded && working.has(feed))
         (topic.overlap ??= new Overlap(topic)).add(feed, feed === required[0]);
       else {
         isComplete &&= !isNeeded;
@@ -238,8 +236,7 @@ export class PubSubHub implements MasterWatcher {
     this.#topics.delete(`${kind} ${name}`);
     this.#patterns.delete(topic);
     if (this.#topics.size === 0) this.set.redirects?.watchers.delete(this);
-    for (const feed of topic.feeds) feed.unsubscribe(kind, name);
-    topic.overlap?.unsubscribe();
+    for (const feed of [...topic.feeds, ...(topic.overlap?.feeds.keys() ?? [])]) feed.unsubscribe(kind, name);
   }
 
   close(): void {
@@ -309,8 +306,7 @@ export class PubSubHub implements MasterWatcher {
     for (const topic of this.#topics.values()) {
       const { overlap } = topic;
       if (overlap === undefined) continue;
-      overlap.advance(TICK_MS, isConfirmed(topic));
-      if (!overlap.hasEnded) {
+      if (!overlap.advance(TICK_MS, isConfirmed(topic))) {
         if (overlap.ageMs < MAX_SILENCE_MS) continue;
         overlap.unsubscribe();
         disconnectClients([topic], `its subscription did not reach another node within ${MAX_SILENCE_MS} ms`);
@@ -352,17 +348,13 @@ export class PubSubHub implements MasterWatcher {
     // A transaction, a script or a notification publishes on the shard of its keys.
     if (redirects === undefined) return [topic.kind === "pattern" ? shards : [owner], shards];
     if (topic.kind === "shard") return [[owner], []];
-    const masters = [...shards, ...redirects.newMasters];
-    const isUsable = (shard: ProxyShard): boolean => !BroadcastSource.of(shard).isAvoided;
-    // Any node supplies a cluster's broadcasts. A topic keeps its source for as long as possible, and returns to a
-    // former source whose last messages may still be in transit.
-    const known = [...(topic.overlap?.subscribedSources ?? []), ...topic.required].map(({ shard }) => shard);
+    // Any node supplies a cluster's broadcasts. A topic keeps its source for as long as possible.
+    const candidates = [...topic.required.map(({ shard }) => shard), ...this.#feeds.keys(), ...shards];
     const source =
-      known.find((shard) => masters.includes(shard) && isUsable(shard)) ??
-      [...this.#feeds.keys(), ...shards].find((shard) => shards.includes(shard) && isUsable(shard)) ??
+      candidates.find((shard) => shards.includes(shard) && !BroadcastSource.of(shard).isAvoided) ??
       shards.find((shard) => this.#feeds.get(shard)?.isConnected) ??
       shards[0]!;
-    if (mayReceiveNotifications(topic)) return [[source], masters];
+    if (mayReceiveNotifications(topic)) return [[source], [...shards, ...redirects.newMasters]];
     // A hub with its own login serves one client, which the nodes' PUBSUB NUMSUB must count once.
     return [[source], this.owner === undefined ? [owner] : []];
   }

@@ -7,6 +7,13 @@ import type { SubscriberLink, TopicKind } from "./subscriber-link.ts";
 /** Time for a message that a current feed's node had already received to reach a former feed. */
 const TRANSIT_MS = 500;
 
+interface MovingTopic {
+  readonly kind: TopicKind;
+  readonly name: string;
+  /** The current feeds. */
+  readonly feeds: readonly SubscriberLink[];
+}
+
 export class Overlap {
   /** The former feeds. The value is true for a feed that has supplied a cluster's broadcasts. */
   readonly feeds = new Map<SubscriberLink, boolean>();
@@ -19,21 +26,7 @@ export class Overlap {
   /** Defined once the former feeds have unsubscribed. Their replies prove that they have not stalled. */
   #catchUpChecks: readonly (() => boolean)[] | undefined;
 
-  constructor(private readonly topic: { readonly kind: TopicKind; readonly name: string }) {}
-
-  /** The former feeds that have supplied a cluster's broadcasts. */
-  get sources(): SubscriberLink[] {
-    return [...this.feeds].filter(([, isSource]) => isSource).map(([feed]) => feed);
-  }
-
-  get subscribedSources(): SubscriberLink[] {
-    return this.sources.filter((feed) => feed.isSubscribed(this.topic.kind, this.topic.name));
-  }
-
-  /** True once the former feeds have delivered their last message. */
-  get hasEnded(): boolean {
-    return this.#catchUpChecks?.every((hasCaughtUp) => hasCaughtUp()) === true;
-  }
+  constructor(private readonly topic: MovingTopic) {}
 
   add(feed: SubscriberLink, isSource: boolean): void {
     this.feeds.set(feed, isSource);
@@ -58,14 +51,20 @@ export class Overlap {
     return surplus * side >= 0;
   }
 
-  advance(elapsedMs: number, isConfirmed: boolean): void {
+  /** Returns true once the former feeds have delivered their last message. */
+  advance(elapsedMs: number, isConfirmed: boolean): boolean {
     this.ageMs += elapsedMs;
     this.#confirmedMs = isConfirmed ? this.#confirmedMs + elapsedMs : 0;
     if (this.#confirmedMs >= TRANSIT_MS && this.#catchUpChecks === undefined) this.unsubscribe();
+    return this.#catchUpChecks?.every((hasCaughtUp) => hasCaughtUp()) === true;
   }
 
+  /** A former feed that is also a current one repeats its subscription instead, which only causes a reply. */
   unsubscribe(): void {
-    for (const feed of this.feeds.keys()) feed.unsubscribe(this.topic.kind, this.topic.name);
+    const { feeds, kind, name } = this.topic;
+    for (const feed of this.feeds.keys())
+      if (feeds.includes(feed)) feed.subscribe(kind, name);
+      else feed.unsubscribe(kind, name);
     this.#catchUpChecks = Array.from(this.feeds.keys(), (feed) => feed.createCatchUpCheck());
   }
 }

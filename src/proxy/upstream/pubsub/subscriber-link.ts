@@ -73,10 +73,6 @@ export class SubscriberLink {
     return this.#isReady;
   }
 
-  isSubscribed(kind: TopicKind, name: string): boolean {
-    return this.#subscriptions[kind].has(name);
-  }
-
   subscribe(kind: TopicKind, name: string): void {
     this.#subscriptions[kind].add(name);
     if (this.#client === undefined) this.#reconnect();
