@@ -225,7 +225,7 @@ export class PersistedState {
   durabilityId: string | undefined = undefined;
   /** True once this replica's link to its current master has been up. Until then, it has no write of that master. */
   hasSyncedWithMaster = false;
-  /** True if this process has created the node and has had no replicated data, so the node has acknowledged no write. */
+  /** True until a node that this process has created replicates data. A restarted node cannot be sure of that. */
   hasNeverReplicated = false;
   /** True while this replica still has the data with which it was the predecessor of its master. */
   isPredecessor = false;

@@ -134,7 +134,7 @@ export function sendStatus(
   position = positionOf(step),
 ): void {
   const { hasNeverReplicated, myself, replication } = step.state;
-  // A new node must not count as missing. It has none of the writes, so the quorum is the same as without it.
+  // A node that has never replicated has acknowledged no write, so the node is complete.
   let completeness = hasNeverReplicated ? COMPLETE : INCOMPLETE;
   if (position.epoch >= 0 && replication.acked?.isComplete === true)
     completeness = replication.acked.isInSync || myself.masterId !== node.id ? IN_SYNC : COMPLETE;
