@@ -64,7 +64,7 @@ export class ProxyHistory {
   readonly takeovers: Interval[] = [];
   /** When a machine of the owner's shard lost power. */
   readonly powerLosses: Interval[] = [];
-  /** When the slot changed its owner while a fault could delay the cluster bus. */
+  /** When the slot changed its owner while a node was starting, or a fault could delay the cluster bus. */
   readonly movesWithSlowPeer: Interval[] = [];
   /** When the owner's shard had two masters. */
   readonly splits: Interval[] = [];

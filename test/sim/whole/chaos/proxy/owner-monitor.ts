@@ -30,6 +30,7 @@ export class OwnerMonitor {
   /** The last poll at which each server had no MIGRATE in progress. */
   readonly #withoutMigrateAtMs = new Map<Server, number>();
   #ownerIds = "";
+  #starts: string | undefined;
   #busDelayedAtMs = -Infinity;
   #isStopped = false;
 
@@ -105,7 +106,10 @@ export class OwnerMonitor {
 
   #recordMove(sinceMs: number, ownerIds: string): void {
     const { nowMs } = this.cluster.sim;
-    if (this.faults.mayDelayBus) this.#busDelayedAtMs = nowMs;
+    // A node that has just started may not have sent its marker yet.
+    const starts = this.cluster.servers.map((server) => server.starts).join();
+    if (this.faults.mayDelayBus || starts !== (this.#starts ?? starts)) this.#busDelayedAtMs = nowMs;
+    this.#starts = starts;
     if (ownerIds !== this.#ownerIds && nowMs <= this.#busDelayedAtMs + MAX_DELAY_MS)
       extend(this.history.movesWithSlowPeer, sinceMs, nowMs + POLL_INTERVAL_MS);
     this.#ownerIds = ownerIds;
