@@ -105,13 +105,12 @@ export class PubSubHub implements MasterWatcher {
     // A source that remains a feed was replaced because it has failed.
     const hasFailed = required[0] !== topic.required[0] && topic.feeds.includes(required[0]!);
     let isComplete = !(hasFailed && this.#isBroadcast(topic));
-    // A former source that returns as an optional feed stays in the overlap, because it may have late messages.
-    const wasSource = (feed: SubscriberLink): boolean => topic.overlap?.feeds.get(feed) === true;
-    for (const feed of topic.feeds)
-      if (feed === topic.required[0] || !wasSource(feed)) topic.overlap?.feeds.delete(feed);
+    // A former feed that returns as an optional one stays in the overlap, because it may have late messages.
+    for (const feed of topic.required) topic.overlap?.feeds.delete(feed);
     for (const feed of feeds.filter((each) => !topic.feeds.includes(each))) {
       const isNeeded = needsAllFeeds || required.includes(feed);
-      if (wasSource(feed)) topic.overlap!.add(feed, true);
+      const wasSource = topic.overlap?.feeds.get(feed);
+      if (wasSource !== undefined) topic.overlap!.add(feed, wasSource);
       else if (isNeeded && working.has(feed))
         (topic.overlap ??= new Overlap(topic)).add(feed, feed === required[0]);
       else {
@@ -401,7 +400,7 @@ export class PubSubHub implements MasterWatcher {
     const channel = topic.kind === "pattern" ? bulksOf(message, 3)[2]! : topic.name;
     if (isNotificationChannel(channel)) filter.add(message, redirects, () => deliver(topic, feed, message));
     else if (feed === topic.required[0] || topic.overlap?.feeds.get(feed) === true)
-      deliver(topic, feed, message);
+      deliver(topic, feed, message, true);
   }
 
   /** Returns the topic of a subscription request or its confirmation. */

@@ -40,11 +40,12 @@ export class Overlap {
   }
 
   /** Records a message. Returns false if the other side has already supplied it. */
-  admit(feed: SubscriberLink, message: Uint8Array): boolean {
+  admit(feed: SubscriberLink, message: Uint8Array, isBroadcast: boolean): boolean {
     const text = byteText(message);
     // Its surplus would suppress an identical message that the former feeds no longer supply. A duplicate is safer.
     if (this.#catchUpChecks !== undefined && this.#early.has(text)) return true;
-    const side = this.feeds.has(feed) ? 1 : -1;
+    // A feed that has returned is a former one only for broadcasts, because no other feed has its own messages.
+    const side = this.feeds.has(feed) && (isBroadcast || !this.topic.feeds.includes(feed)) ? 1 : -1;
     const surplus = this.#surplus.get(text) ?? 0;
     this.#surplus.set(text, surplus + side);
     if (side === 1 && this.#confirmedMs === 0) this.#early.add(text);

@@ -84,8 +84,13 @@ export function confirm(topic: Topic, feed: SubscriberLink): void {
   if (topic.unconfirmed.delete(feed) && isConfirmed(topic)) resolveWaiting(topic, undefined);
 }
 
-export function deliver({ clients, overlap }: Topic, feed: SubscriberLink, message: Uint8Array): void {
-  if (overlap?.admit(feed, message) === false) return;
+export function deliver(
+  { clients, overlap }: Topic,
+  feed: SubscriberLink,
+  message: Uint8Array,
+  isBroadcast = false,
+): void {
+  if (overlap?.admit(feed, message, isBroadcast) === false) return;
   let pushed: Uint8Array | undefined;
   for (const client of clients) {
     if (client.profile.protocol === 2) client.push(message);

@@ -14,7 +14,8 @@ import {
   untilMigrationEnds,
   untilPromoted,
 } from "../steps.ts";
-import { startBoth } from "./support/proxied.ts";
+import { SLOT, startBoth } from "./support/proxied.ts";
+import { keyIn } from "./support/testbed.ts";
 
 /** The first shard owns this channel's slot, and also supplies the broadcasts. */
 const CHANNEL = "b";
@@ -44,6 +45,12 @@ async function publishDuring(
   await changing;
   await sim.sleep(100);
   return sent;
+}
+
+/** Returns the server's end of its only Pub/Sub connection. */
+async function feedOf(sim: Simulation, server: Server) {
+  const [, port] = /addr=\S+:(\d+)/.exec(String(await server.must("CLIENT", "LIST", "TYPE", "pubsub")))!;
+  return [...sim.network.sockets].find(({ remotePort }) => remotePort === Number(port))!;
 }
 
 async function failOver(sim: Simulation, shard: readonly Server[]): Promise<void> {
@@ -118,9 +125,7 @@ for (const verb of ["SUBSCRIBE", "PSUBSCRIBE"])
       const { cluster, proxy, other } = await startBoth(sim, {}, 1);
       const subscriber = await subscribe(proxy, verb);
       const client = await proxy.connect();
-      const [, port] = /addr=\S+:(\d+)/.exec(String(await other.must("CLIENT", "LIST", "TYPE", "pubsub")))!;
-      const feed = [...sim.network.sockets].find(({ remotePort }) => remotePort === Number(port))!;
-      const endSilence = feed.silence();
+      const endSilence = (await feedOf(sim, other)).silence();
       await other.must("PUBLISH", CHANNEL, "m");
       for (let i = 0; i < 2; i++) {
         await failOver(sim, cluster.shardOf(other));
@@ -132,6 +137,42 @@ for (const verb of ["SUBSCRIBE", "PSUBSCRIBE"])
       expect([subscriber.isClosed, subscriber.messages]).toEqual([false, ["m"]]);
     },
   );
+
+scenario("identical notifications arrive from a source that has regained its role", async (sim) => {
+  const { cluster, proxy, other } = await startBoth(sim, {}, 1, NOTIFYING);
+  const subscriber = await subscribe(proxy, "SUBSCRIBE", SET);
+  const client = await proxy.connect();
+  for (let i = 0; i < 2; i++) {
+    await failOver(sim, cluster.shardOf(other));
+    await client.must("GET", CHANNEL);
+    await sim.sleep(150);
+    for (let j = 0; j < 5; j++) await client.must("SET", CHANNEL, j);
+    await sim.sleep(20);
+  }
+  await sim.sleep(2000);
+  expect(subscriber.isClosed).toBe(false);
+  expect(subscriber.messages.length).toBeGreaterThanOrEqual(10);
+});
+
+scenario(
+  "a subscriber of notifications is disconnected if a master that regains its role has reset",
+  async (sim) => {
+    const { cluster, proxy, owner } = await startBoth(sim, {}, 1, NOTIFYING);
+    const subscriber = await subscribe(proxy, "SUBSCRIBE", SET);
+    const client = await proxy.connect();
+    const feed = await feedOf(sim, owner);
+    feed.silence();
+    await owner.must("SET", keyIn(SLOT, "k"), 1);
+    for (let i = 0; i < 2; i++) {
+      await failOver(sim, cluster.shardOf(owner));
+      await client.must("GET", keyIn(SLOT, "k"));
+      await sim.sleep(150);
+    }
+    feed.reset();
+    await sim.sleep(6000);
+    expect(subscriber.isClosed).toBe(true);
+  },
+);
 
 scenario("a client gets each message once while its source loses all its slots", async (sim) => {
   const { cluster, proxy, other, owner } = await startBoth(sim);
