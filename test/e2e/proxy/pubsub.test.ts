@@ -183,7 +183,10 @@ describe("while a cluster changes", () => {
   });
 
   test("notifications arrive once after a failover", async () => {
+    const former = cluster.ownerOf("a:aa");
     await promote(cluster, cluster.replicaOf("a:aa")!);
+    // A message can arrive twice while the subscription moves.
+    await eventually(async () => (await former.command<[string, number]>("PUBSUB", "NUMSUB", SET))[1] === 0);
     await expectSetEvents(client, subscriber);
   });
 

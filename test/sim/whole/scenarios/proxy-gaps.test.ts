@@ -118,6 +118,19 @@ scenario("a client gets each message once through a planned failover", async (si
   expect(subscriber.isClosed).toBe(false);
 });
 
+scenario("a client gets each notification once through a planned failover", async (sim) => {
+  const { cluster, proxy, owner } = await startBoth(sim, {}, 1, NOTIFYING);
+  const subscriber = await subscribe(proxy, "SUBSCRIBE", SET);
+  const client = await proxy.connect();
+  const writer = {
+    must: (...request: readonly Argument[]) => client.must("SET", keyIn(SLOT, `${request[2]}`), 1),
+  };
+  const sent = await publishDuring(sim, writer, () => failOver(sim, cluster.shardOf(owner)));
+  expect(await owner.must("PUBSUB", "CHANNELS")).toEqual([]);
+  expect(subscriber.messages.toSorted()).toEqual(sent.map((n) => keyIn(SLOT, n)).toSorted());
+  expect(subscriber.isClosed).toBe(false);
+});
+
 for (const verb of ["SUBSCRIBE", "PSUBSCRIBE"])
   scenario(
     `after ${verb}, a late message arrives if its source loses its role and regains it`,
@@ -137,6 +150,20 @@ for (const verb of ["SUBSCRIBE", "PSUBSCRIBE"])
       expect([subscriber.isClosed, subscriber.messages]).toEqual([false, ["m"]]);
     },
   );
+
+scenario("a notification arrives once from a source that has just regained its role", async (sim) => {
+  const { cluster, proxy, other } = await startBoth(sim, {}, 1, NOTIFYING);
+  const subscriber = await subscribe(proxy, "SUBSCRIBE", SET);
+  const client = await proxy.connect();
+  for (let i = 0; i < 2; i++) {
+    await failOver(sim, cluster.shardOf(other));
+    await client.must("GET", CHANNEL);
+    await sim.sleep(150);
+  }
+  await client.must("SET", CHANNEL, 1);
+  await sim.sleep(2000);
+  expect([subscriber.isClosed, subscriber.messages]).toEqual([false, [CHANNEL]]);
+});
 
 scenario("identical notifications arrive from a source that has regained its role", async (sim) => {
   const { cluster, proxy, other } = await startBoth(sim, {}, 1, NOTIFYING);
