@@ -18,7 +18,7 @@ import {
   openFailure,
   persistenceInfo,
 } from "../../support/s3/opened-servers.ts";
-import { StoreRelay } from "../../support/s3/store-relay.ts";
+import { LOG_ENTRY, StoreRelay } from "../../support/s3/store-relay.ts";
 import { temporaryCredentials } from "../../support/s3/temporary-credentials.ts";
 import { tempDir } from "../../support/temp.ts";
 
@@ -151,7 +151,7 @@ describe.concurrent.skipIf(!hasStore("minio"))("openServer with a real store", (
     await server.sync();
     expect(await persistenceInfo(server)).toMatchObject({ bucket_lag_ms: "0", bucket_unshipped_bytes: "0" });
 
-    relay.cut();
+    relay.cutAtNextWrite();
     expect(await server.command("INCR", "count")).toBe(2);
     await eventually(async () => (await persistenceInfo(server))["bucket_refuses_writes"] === "1");
     expect(await failureOf(server.command("INCR", "count"))).toContain(
@@ -194,7 +194,7 @@ describe.concurrent.skipIf(!hasStore("minio"))("openServer with a real store", (
     const others = { config: { "bucket-lease-time": 6000 }, onError: () => {} };
     await using server = await openServer(await newMachine(scope, store, bucket, others));
     const client = await Client.open(server.port, { password: new URL(server.url).password });
-    relay.cut();
+    relay.cutAtNextWrite();
     expect(await failureOf(client.must("SET", "key", "value"))).toMatch(/closed/i);
     expect(await failureOf(server.command("GET", "key"))).toContain("MISCONF");
     relay.heal();
@@ -208,7 +208,7 @@ describe.concurrent.skipIf(!hasStore("minio"))("openServer with a real store", (
     const onError = ({ message }: Error): void => void errors.push(message);
     const options = await newMachine(scope, store, { url, endpoint: relay.endpoint }, { onError });
     const server = await openServer(options);
-    relay.cut();
+    relay.cutAtNextWrite();
     await server.command("SET", "key", "value");
     expect(await failureOf(server.close())).toContain(`the last writes are only in ${server.dir}`);
     expect(errors[0]).toStartWith(`cannot use ${url}`);
@@ -224,7 +224,7 @@ describe.concurrent.skipIf(!hasStore("minio"))("openServer with a real store", (
     await using old = await openServer(
       await newMachine(scope, store, { url, endpoint: relay.endpoint }, others),
     );
-    relay.refused = /^PUT \S+\/log\//;
+    relay.refused = LOG_ENTRY;
     await old.command("SET", "key", "value");
     // Longer than a renewal and the time after which `close` gives up.
     expect(await openFailure(await newMachine(scope, store, { url }, { timeoutMs: 16_000 }))).toContain(
@@ -239,7 +239,7 @@ describe.concurrent.skipIf(!hasStore("minio"))("openServer with a real store", (
     const relay = await StoreRelay.start(scope, store.port);
     const others = { config: { "bucket-lease-time": 5000 }, onError: () => {} };
     const old = await openServer(await newMachine(scope, store, { url, endpoint: relay.endpoint }, others));
-    relay.cut();
+    relay.cutAtNextWrite();
     await old.command("SET", "key", "value");
     const closing = failureOf(old.close());
     await askRestored(scope, store, url, "SET", "other", "value");
@@ -287,7 +287,7 @@ describe.concurrent.skipIf(!hasStore("minio"))("openServer with a real store", (
     const options = await newMachine(scope, store, { url: store.freshUrl(), endpoint: relay.endpoint });
     const opener = new Opener(scope, options);
     await opener.url;
-    relay.cut();
+    relay.cutAtNextWrite();
     await opener.command("SET", "key", "value");
     expect(await opener.finish()).toBe(0);
     expect(await opener.child.stderr).toContain(`slotmesh: the last writes are only in ${options.dir}`);

@@ -3,6 +3,8 @@ import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import type { Scope } from "../cleanup.ts";
 
+export const LOG_ENTRY = /^PUT \S+\/log\//;
+
 export class StoreRelay {
   endpoint = "";
   /** Everything that the clients have sent, as Latin-1. */
@@ -11,6 +13,7 @@ export class StoreRelay {
   refused: RegExp | undefined;
   readonly #sockets = new Set<Socket>();
   #isCut = false;
+  #cutsAtLogEntry = false;
 
   static async start(scope: Scope, storePort: number): Promise<StoreRelay> {
     const relay = new StoreRelay();
@@ -31,17 +34,23 @@ export class StoreRelay {
     for (const socket of this.#sockets) socket.destroy();
   }
 
+  /** Begins the outage when a server ships its next write. The lease is then valid for that write, however late it is. */
+  cutAtNextWrite(): void {
+    this.#cutsAtLogEntry = true;
+  }
+
   heal(): void {
-    this.#isCut = false;
+    this.#isCut = this.#cutsAtLogEntry = false;
   }
 
   #forward(client: Socket, port: number): void {
     if (this.#isCut) return void client.destroy();
     const store = connect({ host: "127.0.0.1", port });
     client.on("data", (chunk: Buffer) => {
-      this.sent += chunk.toString("latin1");
-      if (this.refused?.test(chunk.toString("latin1")))
-        for (const socket of [store, client]) socket.destroy();
+      const text = chunk.toString("latin1");
+      this.sent += text;
+      if (this.#cutsAtLogEntry && LOG_ENTRY.test(text)) this.cut();
+      else if (this.refused?.test(text)) for (const socket of [store, client]) socket.destroy();
     });
     this.#pipe(client, store);
     this.#pipe(store, client);
