@@ -10,6 +10,9 @@ import { type Argument, encodeRequest, ReplyReader } from "./resp.ts";
 import { tempDir } from "./temp.ts";
 import { checkReply } from "./unexpected.ts";
 
+/** A script that passes the threshold replies later, which a synchronous test would miss on a slow machine. */
+const DEFAULTS = { "cluster-enabled": "no", "busy-reply-threshold": "3600000" };
+
 /**
  * Creates a "bare" node, which does not listen on a port or run background tasks.
  * @param isDurable if false, the node treats its directory as temporary and skips fsync
@@ -20,7 +23,7 @@ export function bareNode(
   isDurable = false,
 ): Node {
   const dir = directives["dir"] ?? tempDir(scope);
-  const node = nodeIn(dir, { "cluster-enabled": "no", ...directives }, isDurable);
+  const node = nodeIn(dir, { ...DEFAULTS, ...directives }, isDurable);
   scope.defer(() => node.stop());
   return node;
 }

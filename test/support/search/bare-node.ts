@@ -17,7 +17,7 @@ export interface SearchNode extends LineClient {
 }
 
 /** No time limit applies, so that a stall changes no reply. */
-const DEFAULTS = { "search-timeout": "0", "busy-reply-threshold": "3600000", "enable-debug-command": "yes" };
+const DEFAULTS = { "search-timeout": "0", "enable-debug-command": "yes" };
 
 export const keysOf = (reply: Plain): string[] => (reply as string[]).slice(1).toSorted();
 

@@ -378,7 +378,7 @@ describe("the reserve", () => {
     ["a script", ["EVAL", "for i = 1, 1e6 do redis.call('SETRANGE', i, 20000, 'x') end", 0]],
     ["DEBUG POPULATE", ["DEBUG", "POPULATE", 1e6, "key", 20_000]],
   ])("stops %s early enough for a save and a restart", (_, request) => {
-    const subject = new Subject({ "memory-ceiling": "16mb", "busy-reply-threshold": "600000" });
+    const subject = new Subject({ "memory-ceiling": "16mb" });
     expect(subject.ask(...request)).toStartWith("-OOM");
     expect(subject.digest).toBe(subject.restarted().digest);
   });
@@ -429,7 +429,7 @@ describe("the reserve", () => {
 });
 
 test("a script whose effects exceed the free memory is replayed and logged again", () => {
-  const directives = { "memory-ceiling": "16mb", "busy-reply-threshold": "600000" };
+  const directives = { "memory-ceiling": "16mb" };
   const [master, replica] = [new Subject(directives), new Subject(directives)];
   const [records, replayed] = [master.recordLog(), replica.recordLog()];
   const script = "for i = 1, 200 do redis.call('SET', i % 3, ARGV[1]:rep(i)) redis.call('INCR', 'n') end";
