@@ -60,6 +60,7 @@ const LANES = [0, 1];
  * they would also stall the nodes with short timeouts.
  */
 const HEAVY_FILES = new Set([
+  "test/e2e/connections/long-arguments.test.ts",
   "test/e2e/embed/open/workers.test.ts",
   "test/e2e/install/package-managers.test.ts",
 ]);
