@@ -119,7 +119,8 @@ async function runCluster(sim: Simulation, counts: Counts): Promise<void> {
   const lag = await lagProblem(cluster);
   if (lag !== undefined) throw new Error(`after a clock step, ${lag}`);
   // The cluster has recovered with wrong clocks. A last step takes all clocks past every short expiry.
-  for (const { host } of cluster.servers) sim.clockOffsetsMs.set(host, MAX_CLOCK_OFFSET_MS);
+  // MIGRATE sends a relative TTL, so it can postpone an expiry by the difference between two clocks.
+  for (const { host } of cluster.servers) sim.clockOffsetsMs.set(host, 3 * MAX_CLOCK_OFFSET_MS);
   await sim.sleep(SHORT_TTL_MS);
   await untilSolved(
     sim,

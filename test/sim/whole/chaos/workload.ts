@@ -22,7 +22,8 @@ import { Terms } from "./terms.ts";
 const CLIENT_COUNT = 6;
 const CLIENT_TIMEOUT_MS = 1200;
 const BURST_REQUESTS = 10;
-const LONG_TTL_MS = 3_600_000;
+/** Outlasts all clock steps of a run. */
+const LONG_TTL_MS = 9_000_000;
 /** So small that a Bloom filter scales several times in a run. */
 const FILTER_CAPACITY = 1;
 /** So small that a cuckoo filter grows in a run, but does not reach its limit of subfilters. */
