@@ -150,12 +150,17 @@ export class ClusterShards implements ShardSet, Redirects {
     return this.#owners[partition]![0]!;
   }
 
-  isServedBy(slot: number, shard: ProxyShard): boolean {
+  isServedBy(slot: number, shard: ProxyShard, atMs: number): boolean {
     const nodes = this.#owners[slot]!;
     // A redirect to a replica means a failover. The former master then repeats the new master's notifications.
-    if (nodes[0] === shard) return !nodes.some((node) => node !== shard && this.#newMasters.has(node));
-    const hasJustMoved = steadyMs() - this.slots.movedAtSteadyMs[slot]! < FORMER_MASTER_MS;
-    return hasJustMoved && this.#formerMasters[slot] === shard;
+    if (nodes[0] === shard) return !nodes.some((node) => node !== shard && this.#isWatchedNewMaster(node));
+    const sinceMoveMs = atMs - this.slots.movedAtSteadyMs[slot]!;
+    // The masters before the former one are unknown.
+    return sinceMoveMs < 0 || (sinceMoveMs < FORMER_MASTER_MS && this.#formerMasters[slot] === shard);
+  }
+
+  #isWatchedNewMaster(node: ProxyShard): boolean {
+    return this.#newMasters.has(node) && this.subscribedOn(node) === undefined;
   }
 
   linksOf(profile: ConnectionProfile, n: number): Links {

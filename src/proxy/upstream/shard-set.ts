@@ -68,8 +68,8 @@ export interface Redirects {
   readonly subscribed: Promise<void> | undefined;
   /** Like `subscribed`, for one node. */
   subscribedOn(shard: ProxyShard): Promise<void> | undefined;
-  /** Returns true if the node is the slot's master in the slot map, or was until a moment ago. */
-  isServedBy(slot: number, shard: ProxyShard): boolean;
+  /** Returns true if the node is the slot's master in the slot map, or may have been around `atMs` (`steadyMs`). */
+  isServedBy(slot: number, shard: ProxyShard, atMs: number): boolean;
   /** Updates the slot map if a master has lost a slot. */
   syncMasters(): Promise<void>;
   /** The masters and replicas in the slot map. `nodes` also has the seeds, which may be other names for them. */

@@ -25,8 +25,10 @@ import {
   mayReceiveNotifications,
   measureOutage,
   resolveWaiting,
+  skipLateFeeds,
   type Subscriber,
   type Topic,
+  topologyTimeOf,
 } from "./topic.ts";
 
 export type { Subscriber };
@@ -95,6 +97,9 @@ export class PubSubHub implements MasterWatcher {
     disconnectClients(interrupted, "its subscription was interrupted until another node took over");
     this.#closeUnusedFeeds();
     this.#resolveConfirmed();
+    // The replies show which notifications predate the change, however late they arrive.
+    const notified = [...this.#topics.values()].filter(mayReceiveNotifications);
+    for (const feed of new Set(notified.flatMap(({ feeds }) => feeds))) feed.probe();
   }
 
   /** Subscribes on the topic's current shards. Returns false if a feed that it leaves may have missed messages. */
@@ -283,6 +288,7 @@ export class PubSubHub implements MasterWatcher {
     this.#advanceOverlaps();
     const suppliers = new Set<SubscriberLink>();
     for (const topic of this.#topics.values()) {
+      skipLateFeeds(topic);
       if (!this.#isBroadcast(topic)) continue;
       suppliers.add(topic.required[0]!);
       if (measureOutage(topic, TICK_MS) >= MAX_SILENCE_MS)
@@ -398,7 +404,8 @@ export class PubSubHub implements MasterWatcher {
     const { redirects } = this.set;
     if (redirects === undefined || topic.kind === "shard") return deliver(topic, feed, message);
     const channel = topic.kind === "pattern" ? bulksOf(message, 3)[2]! : topic.name;
-    if (isNotificationChannel(channel)) filter.add(message, redirects, () => deliver(topic, feed, message));
+    if (isNotificationChannel(channel))
+      filter.add(message, topologyTimeOf(topic, feed), redirects, () => deliver(topic, feed, message));
     else if (feed === topic.required[0] || topic.overlap?.feeds.get(feed) === true)
       deliver(topic, feed, message, true);
   }
@@ -409,7 +416,8 @@ export class PubSubHub implements MasterWatcher {
   }
 
   #onError(feed: SubscriberLink, text: string): void {
-    const topic = this.#topicOf(...(feed.takeFailedRequest() ?? []));
+    const [verb, name] = feed.takeFailedRequest() ?? [];
+    const topic = this.#topicOf(verb, name);
     const error = new ReplyError(text);
     const isRedirect = this.set.redirects?.followRedirect(text) !== undefined;
     if (!isRedirect && !REQUEST_ERROR.test(text)) return this.#onFeedFailed(feed, error);

@@ -41,9 +41,10 @@ export class NotificationFilter {
 
   constructor(private readonly shard: ProxyShard) {}
 
-  add(message: Uint8Array, cluster: Redirects, deliver: () => void): void {
+  /** @param atMs see `Redirects.isServedBy` */
+  add(message: Uint8Array, atMs: number, cluster: Redirects, deliver: () => void): void {
     const slot = slotOfNotification(message, cluster);
-    const foreign = slot === undefined || cluster.isServedBy(slot, this.shard) ? undefined : message;
+    const foreign = slot === undefined || cluster.isServedBy(slot, this.shard, atMs) ? undefined : message;
     if (this.#backlog !== undefined) this.#backlog.push({ foreign, deliver });
     else if (foreign === undefined) deliver();
     else void this.#verify((this.#backlog = [{ foreign, deliver }]), cluster);

@@ -1,7 +1,7 @@
 // The Pub/Sub connection to one shard, shared by all subscribers of a pool. After a disconnection it
 // reconnects and subscribes again. Messages published in the meantime are lost.
 import { type Failure, RespClient } from "../../../client/resp-client.ts";
-import { after, type Timer } from "../../../io/clock.ts";
+import { after, steadyMs, type Timer } from "../../../io/clock.ts";
 import { TlsError } from "../../../io/tls/errors.ts";
 import { bytesOf } from "../../../resp/byte-text.ts";
 import { withoutArguments } from "../../../resp/errors.ts";
@@ -29,6 +29,8 @@ export const noSubscriptions = (): Subscriptions => ({
   shard: new Set(),
 });
 
+type Request = readonly [verb: string, name: string, sentAtMs: number];
+
 const CONNECT_TIMEOUT_MS = 2000;
 const RETRY_MS = 100;
 const PROBE_AFTER_MS = 1000;
@@ -46,7 +48,7 @@ export class SubscriberLink {
   onLost: (() => void) | undefined;
   readonly #subscriptions = noSubscriptions();
   /** The requests that have no reply yet. */
-  #requests = new Fifo<readonly [verb: string, name: string]>();
+  #requests = new Fifo<Request>();
   #client: RespClient<Uint8Array> | undefined;
   #requestCount = 0;
   #isReady = false;
@@ -73,6 +75,11 @@ export class SubscriberLink {
     return this.#isReady;
   }
 
+  /** A time of `steadyMs`. A message that precedes the reply to a request can be as old as that request. */
+  get readUpToMs(): number {
+    return this.#requests.first?.[2] ?? steadyMs();
+  }
+
   subscribe(kind: TopicKind, name: string): void {
     this.#subscriptions[kind].add(name);
     if (this.#client === undefined) this.#reconnect();
@@ -85,23 +92,31 @@ export class SubscriberLink {
 
   /** Probes an idle connection. Time is counted in ticks, so that a stall of this process is no silence. */
   tick(elapsedMs: number): void {
-    const kind = TOPIC_KINDS.find((each) => this.#subscriptions[each].size > 0);
-    if (kind === undefined && this.#requests.count === 0) {
+    if (this.#subscribedKind === undefined && this.#requests.count === 0) {
       this.silentMs = 0;
       return;
     }
     this.silentMs += elapsedMs;
-    if (this.silentMs < PROBE_AFTER_MS || !this.#isReady || this.#requests.count > 0 || kind === undefined)
-      return;
+    if (this.silentMs >= PROBE_AFTER_MS && this.#requests.count === 0) this.probe();
+  }
+
+  /** Sends a request without effect. Its reply follows every message that the shard has published so far. */
+  probe(): void {
+    const kind = this.#subscribedKind;
+    if (!this.#isReady || kind === undefined) return;
     // Another login than the pool's may lack the permission for PING. A repeated subscription has no effect.
     const [name] = this.#subscriptions[kind];
     if (this.login === undefined) this.#request("ping", "");
     else this.#request(VERBS[kind][0], name!);
   }
 
+  get #subscribedKind(): TopicKind | undefined {
+    return TOPIC_KINDS.find((kind) => this.#subscriptions[kind].size > 0);
+  }
+
   #request(verb: string, name: string): void {
     this.#requestCount++;
-    this.#requests.push([verb, name]);
+    this.#requests.push([verb, name, steadyMs()]);
     this.#client?.request(verb, bytesOf(name));
   }
 
@@ -112,7 +127,7 @@ export class SubscriberLink {
   }
 
   /** Call for each error reply. Returns the request that caused it. */
-  takeFailedRequest(): readonly [verb: string, name: string] | undefined {
+  takeFailedRequest(): Request | undefined {
     return this.#requests.shift();
   }
 
@@ -152,7 +167,7 @@ export class SubscriberLink {
 
   readonly #reconnect = (): void => {
     this.#disconnect();
-    if (this.#isClosed || TOPIC_KINDS.every((kind) => this.#subscriptions[kind].size === 0)) {
+    if (this.#isClosed || this.#subscribedKind === undefined) {
       this.isUnresponsive = false;
       return;
     }
@@ -191,8 +206,7 @@ export class SubscriberLink {
 
   #onClosed({ kind, reason, cause }: Failure): void {
     const wasReady = this.#isReady;
-    const hasTopics = TOPIC_KINDS.some((each) => this.#subscriptions[each].size > 0);
-    if (this.#isConfirmed && hasTopics) this.shard.logLostFeed();
+    if (this.#isConfirmed && this.#subscribedKind !== undefined) this.shard.logLostFeed();
     this.#disconnect();
     if (this.#isClosed) return;
     this.#retry = after(RETRY_MS, this.#reconnect);

@@ -27,7 +27,7 @@ export interface Topic {
   required: readonly SubscriberLink[];
   /** The feeds that have not confirmed the subscription yet. */
   readonly unconfirmed: Set<SubscriberLink>;
-  /** The unresponsive feeds without which the clients have received their confirmation. */
+  /** The feeds that have failed to subscribe in time, while the clients were already subscribed. */
   readonly skipped: WeakSet<SubscriberLink>;
   /** True if each feed can have messages that the others lack. */
   needsAllFeeds: boolean;
@@ -65,6 +65,13 @@ export const isConfirmed = ({ unconfirmed, required }: Topic): boolean =>
 export const isActive = ({ feeds, unconfirmed }: Topic, feed: SubscriberLink | undefined): boolean =>
   feed?.isConnected === true && feeds.includes(feed) && !unconfirmed.has(feed);
 
+/**
+ * Returns the time whose slot map decides if the feed's next notification is its own. An overlap needs all the
+ * notifications of a former master, including those that it repeats as a replica.
+ */
+export const topologyTimeOf = ({ overlap }: Topic, feed: SubscriberLink): number =>
+  Math.min(feed.readUpToMs, overlap?.feeds.has(feed) === true ? overlap.startedAtMs : Infinity);
+
 /** Returns the duration of the topic's outage, across all its sources, or 0 while the current source works. */
 export function measureOutage(topic: Topic, elapsedMs: number): number {
   const { isConnected, silentMs } = topic.required[0]!;
@@ -76,6 +83,13 @@ export function measureOutage(topic: Topic, elapsedMs: number): number {
   outage.workingMs = isWorking ? outage.workingMs + elapsedMs : 0;
   if (outage.workingMs >= STABLE_MS) topic.outage = undefined;
   return isWorking ? 0 : outage.totalMs;
+}
+
+/** Marks the added feeds that are slow to subscribe, unless former feeds still supply their messages. */
+export function skipLateFeeds({ isEstablished, overlap, unconfirmed, skipped }: Topic): void {
+  if (!isEstablished || overlap !== undefined) return;
+  for (const feed of unconfirmed)
+    if (feed.isUnresponsive || feed.silentMs >= UNANSWERED_MS) skipped.add(feed);
 }
 
 export function confirm(topic: Topic, feed: SubscriberLink): void {

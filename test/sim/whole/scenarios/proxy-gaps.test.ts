@@ -3,30 +3,12 @@ import { expect } from "bun:test";
 import { slotOf } from "../../../support/load/slots.ts";
 import type { Argument } from "../../../support/resp.ts";
 import type { Simulation } from "../../io/simulation.ts";
-import { type ProxyConnection, ProxyServer } from "../proxy.ts";
+import { ProxyServer } from "../proxy.ts";
 import type { Server } from "../server.ts";
-import {
-  addServer,
-  migrateSlot,
-  scenario,
-  shutDown,
-  start,
-  untilMigrationEnds,
-  untilPromoted,
-} from "../steps.ts";
+import { addServer, migrateSlot, scenario, shutDown, start, untilMigrationEnds } from "../steps.ts";
 import { SLOT, startBoth } from "./support/proxied.ts";
+import { CHANNEL, failOver, feedOf, NOTIFYING, SET, subscribe } from "./support/subscriptions.ts";
 import { keyIn } from "./support/testbed.ts";
-
-/** The first shard owns this channel's slot, and also supplies the broadcasts. */
-const CHANNEL = "b";
-const SET = "__keyevent@0__:set";
-const NOTIFYING = { "notify-keyspace-events": "E$" };
-
-async function subscribe(proxy: ProxyServer, verb = "SUBSCRIBE", name = CHANNEL): Promise<ProxyConnection> {
-  const subscriber = await proxy.connect();
-  await subscriber.must(verb, name);
-  return subscriber;
-}
 
 /** Publishes numbers during the change, and for two seconds afterwards. Returns them. */
 async function publishDuring(
@@ -45,18 +27,6 @@ async function publishDuring(
   await changing;
   await sim.sleep(100);
   return sent;
-}
-
-/** Returns the server's end of its only Pub/Sub connection. */
-async function feedOf(sim: Simulation, server: Server) {
-  const [, port] = /addr=\S+:(\d+)/.exec(String(await server.must("CLIENT", "LIST", "TYPE", "pubsub")))!;
-  return [...sim.network.sockets].find(({ remotePort }) => remotePort === Number(port))!;
-}
-
-async function failOver(sim: Simulation, shard: readonly Server[]): Promise<void> {
-  const replica = shard.find(({ isMaster }) => !isMaster)!;
-  await replica.must("CLUSTER", "FAILOVER");
-  await untilPromoted(sim, replica);
 }
 
 for (const verb of ["SUBSCRIBE", "PSUBSCRIBE", "SSUBSCRIBE"])
