@@ -250,6 +250,28 @@ test("a server that is listed under several names supplies each message once", a
   await expectSetEvents(client, subscriber);
 });
 
+test("an HTTP stream continues while slots leave masters that are out of memory", async () => {
+  await using cluster = await startCluster({
+    masters: 2,
+    replicas: 0,
+    config: { ...config, "compat-version": "8" },
+  });
+  const rest = await startRest(scope, loopback(cluster.ports[0]!));
+  const stream = rest.open("GET /psubscribe/news*");
+  await stream.until("psubscribe,");
+  const [source, target] = [cluster.ownerOf("b:bb"), await cluster.addNode()];
+  const full = cluster.nodes.filter((node) => node !== target);
+  for (const node of full) await node.command("CONFIG", "SET", "maxmemory", 1);
+  await cluster.reshard({ slots: slotsOf("b:bb"), to: target });
+  await rest.must("GET", "b:bb");
+  await eventually(async () =>
+    (await source.command<string>("INFO", "errorstats")).includes("errorstat_OOM"),
+  );
+  await rest.must("PUBLISH", "news", "after");
+  await stream.until("pmessage,news*,news,after");
+  expect(stream.events).toHaveLength(2);
+});
+
 test("PUBLISH counts the HTTP streams of a cluster", async () => {
   const { cluster } = await deployCluster();
   const rest = await startRest(scope, loopback(cluster.ports[0]!));

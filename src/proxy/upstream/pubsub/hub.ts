@@ -93,13 +93,17 @@ export class PubSubHub implements MasterWatcher {
   /** Moves subscriptions after a topology change. */
   reroute(set: ShardSet): void {
     this.set = set;
+    this.#moveTopics();
+    // The replies show which notifications predate the change, however late they arrive.
+    const notified = [...this.#topics.values()].filter(mayReceiveNotifications);
+    for (const feed of new Set(notified.flatMap(({ feeds }) => feeds))) feed.probe();
+  }
+
+  #moveTopics(): void {
     const interrupted = [...this.#topics.values()].filter((topic) => !this.#move(topic));
     disconnectClients(interrupted, "its subscription was interrupted until another node took over");
     this.#closeUnusedFeeds();
     this.#resolveConfirmed();
-    // The replies show which notifications predate the change, however late they arrive.
-    const notified = [...this.#topics.values()].filter(mayReceiveNotifications);
-    for (const feed of new Set(notified.flatMap(({ feeds }) => feeds))) feed.probe();
   }
 
   /** Subscribes on the topic's current shards. Returns false if a feed that it leaves may have missed messages. */
@@ -341,7 +345,7 @@ export class PubSubHub implements MasterWatcher {
     this.#feeds.delete(shard);
     this.#feeds.set(shard, feed);
     BroadcastSource.of(shard).avoid(forMs);
-    if ([...this.#topics.values()].some(({ required }) => required[0] === feed)) this.reroute(this.set);
+    if ([...this.#topics.values()].some(({ required }) => required[0] === feed)) this.#moveTopics();
   }
 
   #shardsOf(topic: Topic): readonly [required: readonly ProxyShard[], optional: readonly ProxyShard[]] {
@@ -418,6 +422,8 @@ export class PubSubHub implements MasterWatcher {
   #onError(feed: SubscriberLink, text: string): void {
     const [verb, name] = feed.takeFailedRequest() ?? [];
     const topic = this.#topicOf(verb, name);
+    // A full node refuses the repeated subscription of a probe, but still supplies the messages.
+    if (text.startsWith("OOM ") && topic?.unconfirmed.has(feed) !== true) return;
     const error = new ReplyError(text);
     const isRedirect = this.set.redirects?.followRedirect(text) !== undefined;
     if (!isRedirect && !REQUEST_ERROR.test(text)) return this.#onFeedFailed(feed, error);

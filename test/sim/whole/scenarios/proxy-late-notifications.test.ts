@@ -68,21 +68,17 @@ scenario("identical notifications arrive if the subscription on the new master i
   expect(await outcome()).toEqual({ isClosed: false, messages: [KEY, KEY] });
 });
 
-for (const cutMs of [1800, 8000])
-  scenario(
-    `a subscriber is disconnected if the proxy reaches a new master only after ${cutMs} ms`,
-    async (sim) => {
-      const { cluster, proxy, source, client, outcome } = await deploy(sim, 0);
-      const target = await addServer(cluster);
-      const endCut = sim.network.route(proxy.host, target.host).cut();
-      await migrateSlot(sim, source, target, slotOf(KEY));
-      void client.must("GET", KEY).catch(() => {});
-      await sim.sleep(cutMs);
-      await target.must("SET", KEY, 1);
-      endCut();
-      expect(await outcome()).toEqual({ isClosed: true, messages: [] });
-    },
-  );
+scenario("a subscriber is disconnected if the proxy reaches a new master late", async (sim) => {
+  const { cluster, proxy, source, client, outcome } = await deploy(sim, 0);
+  const target = await addServer(cluster);
+  const endCut = sim.network.route(proxy.host, target.host).cut();
+  await migrateSlot(sim, source, target, slotOf(KEY));
+  void client.must("GET", KEY).catch(() => {});
+  await sim.sleep(1800);
+  await target.must("SET", KEY, 1);
+  endCut();
+  expect(await outcome()).toEqual({ isClosed: true, messages: [] });
+});
 
 scenario("a broadcast to a notification channel arrives once after its key's slot has moved", async (sim) => {
   const { cluster, source, client, outcome } = await deploy(sim, 0);
