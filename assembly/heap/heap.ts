@@ -316,7 +316,7 @@ export function canAllocate(small: f64, large: f64, wideBlocks: f64 = Infinity):
   // One-page slabs fit anywhere, and take the shortest runs first. If no run would remain for the large blocks, the
   // host tries to make one run for everything.
   const run = large > <f64>PAGE ? pages + classPages : widePages != 0 ? pages + widePages : 1;
-  const longest = min(run, pages + widePages); // no block or slab is longer
+  const longest = min(run, pages + widePages); // all blocks and slabs of several pages together
   pages += classPages - min(classPages, lendablePages());
   const hadRuns = hasRunsFor(run, longest);
   while (!hadRuns && !hasRun(run) && reclaim()) {}

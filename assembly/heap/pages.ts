@@ -299,19 +299,33 @@ export function hasRun(length: u32): bool {
 /**
  * Returns true if `total` pages can be allocated in any order, in blocks of at most `length` pages. An allocation
  * takes the first pages of a run, so each allocated page removes at most one place where such a block can start.
- * @param length at most `total`
+ * Single pages come from the shortest runs first, which removes no such place.
+ * @param length at most `total`. The blocks of several pages have at most this many together.
  */
 export function hasRunsFor(total: u32, length: u32): bool {
   if (hasRun(total)) return true;
+  const ownBin: u32 = 31 - clz(length);
+  const removable = total - length - pagesBelowBin(ownBin, total - length);
   const last = freePagesAtEnd();
   // The loop counts the last run, but without the pages by which memory may grow.
   let starts = startsIn(last + growablePages(), length) - startsIn(last, length);
-  for (let bin: u32 = 31 - clz(length); bin <= 16; bin++) {
+  for (let bin = ownBin; bin <= 16; bin++) {
     let page = load<u32>(RUNS + (bin << 2));
-    for (; page != 0 && starts <= total - length; page = <u32>load<u16>(Page.record(page), NEXT))
+    for (; page != 0 && starts <= removable; page = <u32>load<u16>(Page.record(page), NEXT))
       starts += startsIn(Page.span(page), length);
   }
-  return starts > total - length;
+  return starts > removable;
+}
+
+/** Returns the free pages in the bins below `endBin`, up to `most`. Omits the last run, which may grow. */
+function pagesBelowBin(endBin: u32, most: u32): u32 {
+  let count: u32 = 0;
+  for (let bin: u32 = 0; bin < endBin; bin++) {
+    let page = load<u32>(RUNS + (bin << 2));
+    for (; page != 0 && count < most; page = <u32>load<u16>(Page.record(page), NEXT))
+      if (page + Page.span(page) != pages) count += Page.span(page);
+  }
+  return min(count, most);
 }
 
 /** Returns the number of pages in a run at which a block of `length` pages can start. */

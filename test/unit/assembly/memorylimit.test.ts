@@ -164,3 +164,15 @@ test.each([
     space.keys.delete(space.args.at(1));
   }
 });
+
+test("single free pages count toward a write whose large element needs a run", () => {
+  const space = new Keyspace(1, 4 * LIMIT);
+  const { memory } = space;
+  space.put("k", "v");
+  const pages: number[] = [];
+  while (memory.ceiling.availableBytes > 0) pages.push(memory.alloc(PAGE_BYTES));
+  for (const [i, page] of pages.entries()) if (i < 30 || i % 2 === 1) memory.free(page);
+  expect(memory.ceiling.hasContiguous(32 * PAGE_BYTES)).toBe(false);
+  const small = Array.from({ length: 12 }, (_, i) => [`f${i}`, "v".repeat(2 ** i)]);
+  expect(space.run("hset", "hash", ...small.flat(), "large", "v".repeat(70_000))).toBe(":13\r\n");
+});
