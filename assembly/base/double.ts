@@ -93,7 +93,7 @@ export function parseBound(ptr: usize, length: u32): bool {
   return (after == end || load<u8>(after) == 0) && parsedDouble == parsedDouble;
 }
 
-function isSpace(byte: u32): bool {
+export function isSpace(byte: u32): bool {
   return byte == 32 || byte - 9 < 5;
 }
 
