@@ -3,7 +3,7 @@
 import { slotOf } from "../base/crc16";
 import { sizeOf } from "../heap/heap";
 import { Gap } from "../search/store/block";
-import { scoreOfTerm } from "../search/store/dictionary";
+import { scoreOfName } from "../search/store/names";
 import { ID_ITEM_BYTES, idItemOf, idOf } from "../search/store/ids";
 import { INDEXES, SearchIndex, indexOf } from "../search/store/index";
 import { hasCell } from "../search/store/links";
@@ -12,7 +12,7 @@ import { Item } from "../table/item";
 import { TableRecord } from "../table/record";
 import { assertBlock } from "./checkheap";
 import { checkTable } from "./checktable";
-import { checkVectorIndex } from "./checkvectors";
+import { checkVectorIndex } from "../search/vector/check";
 import { checkCells } from "./checkzset";
 
 export function checkSearchIndexes(): void {
@@ -70,7 +70,7 @@ function checkDictionary(index: SearchIndex): void {
     const item = postings.item;
     assertBlock(item);
     assert(
-      idOf(item) == id && hasCell(dictionary.tree(), scoreOfTerm(item), item),
+      idOf(item) == id && hasCell(dictionary.tree(), scoreOfName(item), item),
       "a term is not in the tree",
     );
     bytes += sizeOf(item) + checkPostings(index, id, postings);

@@ -3,7 +3,7 @@ import { DefragBudget } from "../kinds/relocation";
 import { VectorIndex } from "../search/vector/index";
 import { NO_NODE } from "../search/vector/store";
 
-export { checkVectorIndex } from "./checkvectors";
+export { checkVectorIndex } from "../search/vector/check";
 
 /** The state of the current search. Callbacks have no closures. */
 let offersEnd: usize = 0;

@@ -11,7 +11,7 @@ import {
 } from "../../abi";
 import { takeSearchHits } from "../../env";
 import { Scratch } from "../../heap/scratch";
-import { leadingValue } from "../store/dictionary";
+import { leadingValue } from "../store/names";
 import { idOf } from "../store/ids";
 import { Document, SearchIndex } from "../store/index";
 import { Numbers } from "../store/record";

@@ -12,11 +12,11 @@
 //   vertices   by node: a `Vertex`
 //   baseLinks  by node: the `Links` of level 0
 //   marks      by node: the number of the last walk that visited it
-import { VECTOR_IP, VECTOR_L2 } from "../../abi";
+import { VECTOR_IP } from "../../abi";
 import { alloc, free, sizeOf } from "../../heap/heap";
 import { Column } from "../column";
-import { distanceBetween } from "./kernels";
 import { Links, MAX_M } from "./links";
+import { distanceBetween, l2MetricOf } from "./metrics";
 import { Ring, replaceInRing } from "./ring";
 import { NO_NODE, VectorStore } from "./store";
 
@@ -41,6 +41,7 @@ export class Vertex extends Ring {
 @unmanaged
 export class Graph {
   store: VectorStore;
+  linkMetric: u32;
   m: u32;
   efConstruction: u32;
   /** The node on the top level at which walks start, or NO_NODE. */
@@ -60,13 +61,18 @@ export class Graph {
     memory.fill(block, 0, offsetof<Graph>());
     const graph = changetype<Graph>(block);
     graph.store = vectors;
+    graph.linkMetric = l2MetricOf(vectors.metric);
     graph.m = min(max(m, MIN_M), MAX_M);
-    graph.efConstruction = min(max(efConstruction, graph.m), MAX_EF_CONSTRUCTION);
+    graph.setEfConstruction(efConstruction);
     graph.entry = NO_NODE;
     graph.vertices().init(offsetof<Vertex>());
     graph.baseLinks().init(graph.linksBytes());
     graph.marks().init(sizeof<u32>());
     return block;
+  }
+
+  setEfConstruction(ef: u32): void {
+    this.efConstruction = min(max(ef, this.m), MAX_EF_CONSTRUCTION);
   }
 
   @inline vertex(node: u32): Vertex {
@@ -95,13 +101,18 @@ export class Graph {
   /** Returns the length of a link between two nodes. */
   distance(a: u32, b: u32): f32 {
     const vectors = this.store;
-    const distance = distanceBetween(VECTOR_L2, vectors.vector(a), vectors.vector(b), vectors.vectorBytes);
+    const distance = distanceBetween(
+      this.linkMetric,
+      vectors.vector(a),
+      vectors.vector(b),
+      vectors.vectorBytes,
+    );
     return vectors.metric == VECTOR_IP ? this.invert(distance, a, b) : distance;
   }
 
   /** Like `distance` for each u32 at `nodes`. Writes the results like `VectorStore.measure`. */
   measure(from: u32, nodes: usize, count: u32, distances: usize): void {
-    this.store.measure(VECTOR_L2, this.store.vector(from), nodes, count, distances);
+    this.store.measure(this.linkMetric, this.store.vector(from), nodes, count, distances);
     if (this.store.metric != VECTOR_IP) return;
     for (let at: u32 = 0; at < count << 2; at += 4)
       store<f32>(distances + at, this.invert(load<f32>(distances + at), from, load<u32>(nodes + at)));

@@ -1,4 +1,4 @@
-// The index of one VECTOR field: the documents' vectors, and for HNSW a graph over them.
+// The index of one VECTOR field or vector set: the documents' vectors, and for HNSW a graph over them.
 import { VECTOR_HNSW } from "../../abi";
 import { equal } from "../../base/bytes";
 import { alloc, free } from "../../heap/heap";
@@ -58,6 +58,11 @@ export class VectorIndex {
       if (this.hasGraph()) insertNode(this.graph(), node, count);
     }
     return true;
+  }
+
+  /** Makes room for `count` further vectors of a document. Returns false if out of memory. */
+  reserve(doc: u32, count: u32): bool {
+    return this.store.reserve(doc, count) && (!this.hasGraph() || this.graph().reserve(this.count() + count));
   }
 
   /** Removes a document's vectors, if it has any. Never fails. */
@@ -149,10 +154,6 @@ export class VectorIndex {
     }
     this.shrink();
     return count;
-  }
-
-  private reserve(doc: u32, count: u32): bool {
-    return this.store.reserve(doc, count) && (!this.hasGraph() || this.graph().reserve(this.count() + count));
   }
 
   private shrink(): void {

@@ -3,14 +3,13 @@
 import { equal } from "../../base/bytes";
 import { murmur64 } from "../../base/murmur";
 import { Graph, Vertex } from "./graph";
-import { squaredLength } from "./kernels";
 import { Links, MAX_LINKS } from "./links";
 import { Candidate, Candidates } from "./queue";
 import { joinRing, startRing } from "./ring";
 import { NO_NODE } from "./store";
 import { Walk } from "./walk";
 
-const MAX_LEVELS: u32 = 12;
+export const MAX_LEVELS: u32 = 12;
 /** An insertion stops searching a level after it has compared this many bytes of vectors. */
 const MAX_COMPARED_BYTES: u32 = 1 << 27;
 /** The same limit for all vectors of a document together, because a write cannot be interrupted. */
@@ -25,14 +24,20 @@ const BASE_SLACK: f32 = 1.1;
 /** The distances from a node to its neighbours. */
 const LENGTHS: usize = memory.data(MAX_LINKS << 2, 16);
 
-/** Adds a node whose vector is in the store, and whose rows are reserved. Its document has `count` vectors. */
-export function insertNode(graph: Graph, node: u32, count: u32): void {
+/** Gives a node a vertex without levels or twins. Returns false if the node gets no links, because its vector is not finite. */
+export function startVertex(graph: Graph, node: u32): bool {
   memory.fill(changetype<usize>(graph.vertex(node)), 0, offsetof<Vertex>());
   startRing(graph.vertices(), node);
-  const vector = graph.store.vector(node);
-  const square = squaredLength(vector, graph.store.vectorBytes);
-  if (!isFinite(square)) return;
+  const square = graph.store.square(node);
+  if (!isFinite(square)) return false;
   graph.vertex(node).inversion = <f32>min(max(1 / square, 1e-30), 1e30);
+  return true;
+}
+
+/** Adds a node whose vector is in the store, and whose rows are reserved. Its document has `count` vectors. */
+export function insertNode(graph: Graph, node: u32, count: u32): void {
+  if (!startVertex(graph, node)) return;
+  const vector = graph.store.vector(node);
   if (graph.entry == NO_NODE) {
     graph.addLevels(node, 1);
     graph.entry = node;

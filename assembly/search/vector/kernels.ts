@@ -2,21 +2,18 @@
 //
 // Both kernels add in the same order, so a distance has the same bits whichever kernel computed it. No distance is
 // NaN: a sum that is not finite becomes +Infinity, which keeps every comparison a total order.
-import { VECTOR_COSINE, VECTOR_L2 } from "../../abi";
+import { VECTOR_COSINE } from "../../abi";
 
 /** The bytes of each vector that one loop iteration reads. */
 const STRIDE: u32 = 32;
 
-/** Returns the distance between two vectors of `bytes` bytes. COSINE expects normalized vectors. */
-export function distanceBetween(metric: u32, a: usize, b: usize, bytes: u32): f32 {
-  return metric == VECTOR_L2
-    ? inline.always(measureOne(true, a, b, bytes))
-    : inline.always(measureOne(false, a, b, bytes));
+/** Returns the squared L2 distance between two vectors of `bytes` bytes, or else 1 minus their inner product. */
+export function floatDistance(isL2: bool, a: usize, b: usize, bytes: u32): f32 {
+  return isL2 ? inline.always(measureOne(true, a, b, bytes)) : inline.always(measureOne(false, a, b, bytes));
 }
 
-/** Returns the distances from `target` to four vectors. Reading them together overlaps their cache misses. */
-export function distancesToFour(
-  metric: u32,
+export function floatDistancesToFour(
+  isL2: bool,
   target: usize,
   a: usize,
   b: usize,
@@ -24,7 +21,7 @@ export function distancesToFour(
   d: usize,
   bytes: u32,
 ): v128 {
-  return metric == VECTOR_L2
+  return isL2
     ? inline.always(measureFour(true, target, a, b, c, d, bytes))
     : inline.always(measureFour(false, target, a, b, c, d, bytes));
 }

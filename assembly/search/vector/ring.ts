@@ -37,3 +37,10 @@ export function replaceInRing(column: Column, from: u32, to: u32): void {
   joinRing(column, to, from);
   leaveRing(column, from);
 }
+
+/** Joins the rings of two rows. If the rows are in one ring, splits it. */
+export function mergeRings(column: Column, a: u32, b: u32): void {
+  const afterA = linksOf(column, a).next;
+  connect(column, a, linksOf(column, b).next);
+  connect(column, b, afterA);
+}

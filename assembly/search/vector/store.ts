@@ -8,7 +8,7 @@
 //   firstNodes  by document: its first node + 1, or 0
 import { alloc } from "../../heap/heap";
 import { Column } from "../column";
-import { distanceBetween, distancesToFour } from "./kernels";
+import { distanceBetween, distancesToFour, squareOf, vectorBytesOf } from "./metrics";
 import { Ring, joinRing, leaveRing, replaceInRing, startRing } from "./ring";
 
 export const NO_NODE: u32 = 0xffffffff;
@@ -34,7 +34,7 @@ export class VectorStore {
     if (block == 0) return 0;
     const created = changetype<VectorStore>(block);
     created.metric = metric;
-    created.vectorBytes = dimensions << 2;
+    created.vectorBytes = vectorBytesOf(metric, dimensions);
     created.count = 0;
     created.vectors().init(created.vectorBytes);
     created.owners().init(offsetof<Owner>());
@@ -48,6 +48,11 @@ export class VectorStore {
 
   @inline owner(node: u32): Owner {
     return changetype<Owner>(this.owners().at(node));
+  }
+
+  /** Returns the squared length of a node's vector. */
+  square(node: u32): f64 {
+    return squareOf(this.metric, this.vector(node), this.vectorBytes);
   }
 
   /** Returns NO_NODE if the document has no vector. */

@@ -1,9 +1,8 @@
 // Consistency checks of a vector index.
-import { equal } from "../base/bytes";
-import { Graph } from "../search/vector/graph";
-import { VectorIndex } from "../search/vector/index";
-import { squaredLength } from "../search/vector/kernels";
-import { NO_NODE, VectorStore } from "../search/vector/store";
+import { equal } from "../../base/bytes";
+import { Graph } from "./graph";
+import { VectorIndex } from "./index";
+import { NO_NODE, VectorStore } from "./store";
 
 export function checkVectorIndex(index: VectorIndex): void {
   checkOwners(index.store);
@@ -28,7 +27,7 @@ function checkGraph(graph: Graph): void {
     const vertex = graph.vertex(node);
     assert(vertex.next < vectors.count && graph.vertex(vertex.next).previous == node, "broken ring of twins");
     assert((vertex.upperLinks != 0) == vertex.levels > 1, "wrong upper links");
-    if (!isFinite(squaredLength(vectors.vector(node), vectors.vectorBytes))) findable++;
+    if (!isFinite(vectors.square(node))) findable++;
     if (vertex.levels == 0) continue;
     linked++;
     findable += 1 + countTwins(graph, node);
