@@ -50,6 +50,15 @@ export class Refusal {
     return this;
   }
 
+  /** Appends a client's text up to its first zero byte, with spaces in place of line breaks. */
+  quote(ptr: usize, length: u32): Refusal {
+    for (let i: u32 = 0; i < length && load<u8>(ptr + i) != 0 && this.length < MAX_TEXT_BYTES; i++) {
+      const byte = load<u8>(ptr + i);
+      store<u8>(this.start() + this.length++, byte == 10 || byte == 13 ? 32 : byte);
+    }
+    return this;
+  }
+
   integer(value: i64): Refusal {
     this.length = min(this.length + render(value, this.start() + this.length), MAX_TEXT_BYTES);
     return this;

@@ -6,7 +6,6 @@ import { lowerAscii } from "../resp/ascii.ts";
 const NAMES: ReadonlySet<string> = new Set(
   `@array arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen armget armset arnext
   arop arring arscan arseek arset
-  vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim
   client|import-source
   sentinel|get-primary-addr-by-name sentinel|is-primary-down-by-addr sentinel|primaries sentinel|primary
   host: post stralgo`.split(/\s+/),

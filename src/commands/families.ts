@@ -30,6 +30,7 @@ import { tDigests } from "./t-digest/rows.ts";
 import { CommandTable } from "./table.ts";
 import { topKSketches } from "./top-k/rows.ts";
 import { transactionsFamily } from "./transactions/rows.ts";
+import { vectorSets } from "./vectorset/rows.ts";
 import { blockingSortedSets, sortedSets } from "./zset/rows.ts";
 
 export const families: readonly Family[] = [
@@ -69,6 +70,7 @@ export const families: readonly Family[] = [
   jsonDocuments,
   searchFamily,
   timeSeries,
+  vectorSets,
 ];
 
 /** The server's command table. It is built once and is immutable. */

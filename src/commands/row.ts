@@ -36,7 +36,8 @@ export type Group =
   | "tdigest"
   | "timeseries"
   | "topk"
-  | "transactions";
+  | "transactions"
+  | "vectorset";
 
 /** ACL categories, in the order COMMAND INFO prints them. */
 export const aclCategories = [

@@ -78,6 +78,14 @@ export const T_DIGEST_TYPE: ModuleType = {
   capability: SERIES_AND_SKETCHES,
 };
 
+export const VECTOR_SET_TYPE: ModuleType = {
+  name: "vectorset",
+  noun: "vector set",
+  module: "vectorset",
+  probe: "VDIM",
+  capability: "slotmesh-vector-sets",
+};
+
 export const MODULE_TYPES: readonly ModuleType[] = [
   JSON_TYPE,
   BLOOM_TYPE,
@@ -86,6 +94,7 @@ export const MODULE_TYPES: readonly ModuleType[] = [
   COUNT_MIN_TYPE,
   TOP_K_TYPE,
   T_DIGEST_TYPE,
+  VECTOR_SET_TYPE,
 ];
 
 /** @param name the reply of TYPE */

@@ -24,6 +24,7 @@ const TITLES: Readonly<Record<Group, string>> = {
   cms: "Count-min sketches",
   topk: "Top-k",
   tdigest: "t-digest",
+  vectorset: "Vector sets",
   search: "Search",
   pubsub: "Pub/Sub",
   transactions: "Transactions",

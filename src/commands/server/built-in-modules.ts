@@ -18,6 +18,7 @@ export const BUILT_IN_MODULES: readonly BuiltInModule[] = [
   { name: "bf", version: 80_800, groups: ["bf", "cf", "cms", "topk", "tdigest"] },
   { name: "search", version: 80_002, groups: ["search"] },
   { name: "timeseries", version: 81_000, groups: ["timeseries"] },
+  { name: "vectorset", version: 1, groups: ["vectorset"] },
 ];
 
 export const moduleOf = (group: Group): BuiltInModule | undefined =>
