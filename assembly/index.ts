@@ -283,6 +283,7 @@ export {
   searchRevision,
   searchRun,
   searchSortValue,
+  searchTags,
 } from "./search/exports";
 export { geohashOf as searchGeohash } from "./search/query/spans";
 export { searchDocumentCount, searchFieldBytes, searchStats, searchTotalLength } from "./search/stats";

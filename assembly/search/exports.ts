@@ -7,6 +7,7 @@ import { Item } from "../table/item";
 import { countCells } from "../tree/tree";
 import { RESULTS, RUN, execute } from "./query/execute";
 import { Request } from "./query/run";
+import { listTags } from "./query/tags";
 import { Cursor } from "./store/cursor";
 import {
   findDocument,
@@ -171,6 +172,15 @@ export function searchRun(handle: u32): i32 {
   store<u32>(STATE_RESULT_PTR, <u32>RESULTS.hits.start);
   store<u32>(STATE_RESULT_LENGTH, RESULTS.hits.length);
   return total;
+}
+
+/** Like `searchRun`, but the result lists the items of the tags that the filter selects (query/tags.ts). */
+export function searchTags(handle: u32): i32 {
+  const failure = listTags(RUN, indexOf(handle), changetype<Request>(INPUT.start), RESULTS.hits);
+  INPUT.clear();
+  store<u32>(STATE_RESULT_PTR, <u32>RESULTS.hits.start);
+  store<u32>(STATE_RESULT_LENGTH, RESULTS.hits.length);
+  return failure;
 }
 
 /** Returns the address of a field's sort value in the record of a hit, or 0. */

@@ -433,6 +433,7 @@ export interface Search {
   readonly drop: SearchHandler;
   readonly info: SearchHandler;
   readonly search: SearchHandler;
+  readonly tagValues: SearchHandler;
   aggregate(client: Client, kind: "aggregate" | "hybrid", words: readonly string[], reply: Reply): void;
   readonly cursor: SearchHandler;
   /** REPLCONF SEARCH, the request of another node of the cluster. */

@@ -52,6 +52,11 @@ export function hybrid({ client, server }: Context, args: Args, reply: Reply): v
   server.search.aggregate(client, "hybrid", wordsOf(args, "FT.HYBRID", 2), reply);
 }
 
+export function tagValues({ client, server }: Context, args: Args, reply: Reply): void {
+  if (args.count > 3) throw wrongArgumentCount("FT.TAGVALS");
+  server.search.tagValues(client, wordsOf(args, "FT.TAGVALS", 2), reply);
+}
+
 export function cursor({ client, server }: Context, args: Args, reply: Reply): void {
   server.search.cursor(client, wordsOf(args, "FT.CURSOR", 3), reply);
 }

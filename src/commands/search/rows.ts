@@ -1,7 +1,18 @@
 // Command table entries for the search commands. Their flags, arities and categories are those of RediSearch, so
 // each handler checks the number of its arguments.
 import { family } from "../family.ts";
-import { aggregate, alter, create, cursor, dropIndex, hybrid, info, list, search } from "./handlers.ts";
+import {
+  aggregate,
+  alter,
+  create,
+  cursor,
+  dropIndex,
+  hybrid,
+  info,
+  list,
+  search,
+  tagValues,
+} from "./handlers.ts";
 
 const READS = ["hgetall", "json.get"];
 const QUERIES = [...READS, "ft.search"];
@@ -129,11 +140,27 @@ export const searchFamily = family("search", [
     summary: "Finds documents by text, tags, numbers, location or vector similarity.",
     syntax:
       "index query [NOCONTENT] [VERBATIM] [WITHSCORES] [return(RETURN count:integer field...)] " +
+      "[summary(SUMMARIZE [fields(FIELDS count:integer field...)] [FRAGS frags:integer] [LEN len:integer] " +
+      "[SEPARATOR separator])] [highlight(HIGHLIGHT [fields(FIELDS count:integer field...)] [tags(TAGS open close)])] " +
       "[sort(SORTBY sortby [order(ASC | DESC)])] [page(LIMIT offset:integer num:integer)] " +
       "[params(PARAMS nargs:integer parameter...)] [TIMEOUT timeout:integer] [DIALECT dialect:integer]",
     equivalents: READS,
     coversCluster: true,
     usesDatabase: true,
     run: search,
+  },
+  {
+    name: "ft.tagvals",
+    arity: -1,
+    flags: ["readonly", "module"],
+    categories: ["slow", "dangerous"],
+    since: "1.0.0",
+    complexity: "O(N) for N distinct tags, or for N documents if the user may read only some keys.",
+    summary: "Returns the distinct tags of a field of a search index.",
+    syntax: "index field",
+    equivalents: QUERIES,
+    coversCluster: true,
+    usesDatabase: true,
+    run: tagValues,
   },
 ]);

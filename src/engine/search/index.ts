@@ -176,7 +176,35 @@ export class EngineIndex {
     visitHits(this.memory, visit, (finish) => this.#run(query, visibility, isOverdue, finish));
   }
 
-  #run<T>(query: Scan, visibility: Visibility, isOverdue: () => boolean, read: (total: number) => T): T {
+  /** Like `scan`, for the distinct tags that the visible documents have in a field, in byte order. */
+  visitTags(
+    field: number,
+    visibility: Visibility,
+    isOverdue: () => boolean,
+    visit: (tag: string) => void,
+  ): void {
+    const { memory } = this;
+    const query: Scan = {
+      ...COUNT_ALL,
+      filter: { kind: "tag", field, pattern: { kind: "prefix", text: "" } },
+    };
+    const read = (): void => {
+      const { ptr, length } = memory.result();
+      for (let at = ptr; at < ptr + length; at += 4) {
+        memory.wasm.searchReadKey(memory.unaligned.getUint32(at, true));
+        visit(resultText(memory).slice(abi.SEARCH_RANGE_BYTES));
+      }
+    };
+    this.#run(query, visibility, isOverdue, read, "searchTags");
+  }
+
+  #run<T>(
+    query: Scan,
+    visibility: Visibility,
+    isOverdue: () => boolean,
+    read: (total: number) => T,
+    call: "searchRun" | "searchTags" = "searchRun",
+  ): T {
     const { memory } = this;
     const permitted = this.#permittedCorpus(query, visibility, isOverdue);
     const input = new Input();
@@ -184,7 +212,7 @@ export class EngineIndex {
     if (!input.send(memory)) throw OUT_OF_MEMORY;
     memory.isSearchOverdue = isOverdue;
     try {
-      const total = memory.wasm.searchRun(this.#handle);
+      const total = memory.wasm[call](this.#handle);
       if (total === abi.SEARCH_NO_MEMORY) throw OUT_OF_MEMORY;
       if (total === abi.SEARCH_OVERDUE) throw SEARCH_TIMED_OUT;
       if (total === abi.SEARCH_TOO_MANY_TERMS) throw TOO_MANY_EXPANSIONS;

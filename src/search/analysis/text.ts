@@ -26,7 +26,7 @@ function classOf(_: unknown, byte: number): number {
 }
 
 /** Visits the words of a text as they are spelled. A backslash makes the next byte a part of the word. */
-function forEachSpelling(text: string, visit: (spelling: string) => void): void {
+export function forEachSpelling(text: string, visit: (spelling: string, start: number) => void): void {
   const classes = (byteClasses ??= Uint8Array.from({ length: 256 }, classOf));
   for (let start = 0, end = 0; start < text.length; start = ++end) {
     for (; end < text.length; end++) {
@@ -34,7 +34,7 @@ function forEachSpelling(text: string, visit: (spelling: string) => void): void 
       if (byteClass === SEPARATOR) break;
       if (byteClass === ESCAPE) end++;
     }
-    if (end > start) visit(text.slice(start, end));
+    if (end > start) visit(text.slice(start, end), start);
   }
 }
 
@@ -42,7 +42,7 @@ function forEachSpelling(text: string, visit: (spelling: string) => void): void 
  * Returns a word in lower case and without escapes. As in RediSearch, control characters other than the tab are
  * removed, so a line break does not separate words. The result can be empty.
  */
-function wordOf(spelling: string): string {
+export function wordOf(spelling: string): string {
   if (!/[^ -[\]-~\x80-\xff]/.test(spelling)) return lowerCase(spelling);
   const bytes = new Uint8Array(spelling.length);
   let length = 0;
@@ -51,6 +51,17 @@ function wordOf(spelling: string): string {
     if (byte >= 32 && byte !== 127) bytes[length++] = byte;
   }
   return lowerCase(byteText(bytes, 0, length));
+}
+
+/** Returns the terms that a field stores for a word, besides the word itself. */
+export function derivedTermsOf(
+  word: string,
+  { isStemmed, isPhonetic }: TextField,
+  language: Language,
+): [stem: string | undefined, code: string | undefined] {
+  const stem = isStemmed && word.length >= MIN_STEMMED_BYTES ? stemTerm(word, language) : undefined;
+  const code = isPhonetic && word.length >= MIN_PHONETIC_BYTES ? phoneticTerm(word) : undefined;
+  return [stem?.slice(1) === word ? undefined : stem, code];
 }
 
 /** A term of a word, and what one occurrence of the word adds to its frequency. */
@@ -106,10 +117,8 @@ export class TermCollector {
   #termsOf(field: TextField, word: string): WeightedTerm[] {
     if (word === "" || this.stopWords.has(word)) return [];
     const terms = [this.#term(field, word, 1)];
-    const stem =
-      field.isStemmed && word.length >= MIN_STEMMED_BYTES ? stemTerm(word, this.language) : undefined;
-    if (stem !== undefined && stem.slice(1) !== word) terms.push(this.#term(field, stem, STEM_FACTOR));
-    const code = field.isPhonetic && word.length >= MIN_PHONETIC_BYTES ? phoneticTerm(word) : undefined;
+    const [stem, code] = derivedTermsOf(word, field, this.language);
+    if (stem !== undefined) terms.push(this.#term(field, stem, STEM_FACTOR));
     if (code !== undefined) terms.push(this.#term(field, code, 1));
     return terms;
   }

@@ -13,7 +13,16 @@ import { MALFORMED, WordReader } from "./words.ts";
  * `delete` deletes the documents of an index. `check` runs its checks, and changes nothing. `checkIdle` also fails if a
  * TEMPORARY index was used within its idle time.
  */
-const OPERATIONS = ["search", "aggregate", "hybrid", "info", "check", "checkIdle", "delete"] as const;
+const OPERATIONS = [
+  "search",
+  "aggregate",
+  "hybrid",
+  "tagvals",
+  "info",
+  "check",
+  "checkIdle",
+  "delete",
+] as const;
 
 /** What a coordinator asks of all slots. */
 export interface Question {
@@ -27,7 +36,7 @@ export interface Question {
 }
 
 export const isRead = ({ operation }: Question): boolean =>
-  ["search", "aggregate", "hybrid", "info"].includes(operation);
+  ["search", "aggregate", "hybrid", "tagvals", "info"].includes(operation);
 
 export type QueryRequest = { readonly type: "query"; readonly slots: SlotBitmap } & Question;
 

@@ -136,4 +136,6 @@ export const STATS: Codec<IndexStats> = {
   }),
 };
 
+export const TAGS: Codec<string[]> = { write: (tags) => tags, read: (words) => words.rest() };
+
 export const NOTHING: Codec<undefined> = { write: () => [], read: () => undefined };

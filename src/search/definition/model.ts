@@ -64,7 +64,7 @@ export interface IndexDefinition {
   readonly defaultScore: number;
   /** Selects the stemmer, but not the stop words. */
   readonly language: Language;
-  /** Options that change only FT.INFO, in the order of `STORAGE_HINTS`. */
+  /** Options that do not change what the index stores, in the order of `STORAGE_HINTS`. */
   readonly hints: readonly StorageHint[];
   /** In lower case, sorted and distinct. Undefined for the default list. */
   readonly stopWords: readonly string[] | undefined;

@@ -14,6 +14,7 @@ import { OUT_OF_MEMORY, ReplyError } from "../../resp/errors.ts";
 import { DocumentQuotas, FULL_USAGE, Quota } from "../analysis/quotas.ts";
 import { weightsOf } from "../analysis/text.ts";
 import type { IndexDefinition } from "../definition/model.ts";
+import type { Highlighter } from "../highlights/highlighter.ts";
 import type { SearchRequest } from "../query/request.ts";
 import type { Content } from "../results/model.ts";
 import { DocumentBuilder } from "./builder.ts";
@@ -104,11 +105,19 @@ export class DocumentReader {
   }
 
   /** Returns the fields of a result. Throws a ReplyError. */
-  content(key: string, request: SearchRequest, hit: Hit, onWork = ignoreWork): Content {
+  content(
+    key: string,
+    request: SearchRequest,
+    hit: Hit,
+    onWork = ignoreWork,
+    highlighter?: Highlighter,
+  ): Content {
     if (request.content === "none") return [];
-    return (
-      this.#with(key, contentBudget(onWork), (source) => this.#content.build(source, request, hit)) ?? []
-    );
+    const build = (source: Source): Content => {
+      const content = this.#content.build(source, request, hit);
+      return highlighter?.apply(content, source) ?? content;
+    };
+    return this.#with(key, contentBudget(onWork), build) ?? [];
   }
 
   #with<T>(key: string, budget: ReadBudget, use: (source: Source) => T): T | undefined {

@@ -5,10 +5,11 @@ import { parseDecimal } from "../analysis/numbers.ts";
 import { Cursor, isKeyword } from "../definition/cursor.ts";
 import { echo, overLimit, unsupported } from "./errors.ts";
 import { MAX_ARGUMENTS, MAX_LISTED_FIELDS, MAX_NAME_BYTES, MAX_PARAMETERS, MAX_RESULTS } from "./limits.ts";
+import { type MarkupClauses, readHighlight, readSummarize } from "./markup.ts";
 import type { ReturnedField } from "./request.ts";
 import type { Dialect } from "./syntax/lexer.ts";
 
-export interface SearchOptions {
+export interface SearchOptions extends MarkupClauses {
   dialect: Dialect;
   offset: number;
   limit: number;
@@ -33,12 +34,10 @@ const UNSUPPORTED = [
   "FILTER",
   "FORMAT",
   "GEOFILTER",
-  "HIGHLIGHT",
   "INKEYS",
   "INORDER",
   "PAYLOAD",
   "SLOP",
-  "SUMMARIZE",
   "WITHCURSOR",
   "WITHPAYLOADS",
   "WITHSORTKEYS",
@@ -48,6 +47,8 @@ const READERS: Readonly<Record<string, (cursor: Cursor, options: SearchOptions) 
   LIMIT: readLimit,
   SORTBY: readSortBy,
   RETURN: readReturn,
+  HIGHLIGHT: readHighlight,
+  SUMMARIZE: readSummarize,
   PARAMS: readParameters,
   DIALECT: readDialect,
   TIMEOUT: readTimeout,

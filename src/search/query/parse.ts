@@ -4,6 +4,7 @@ import { ALL_FIELDS, type FieldMask, type Order } from "../../engine/search/mode
 import { ReplyError } from "../../resp/errors.ts";
 import type { IndexDefinition } from "../definition/model.ts";
 import { echo, unsupported } from "./errors.ts";
+import { resolveMarkup } from "./markup.ts";
 import { parseOptions } from "./options.ts";
 import type { SearchRequest } from "./request.ts";
 import { Bindings } from "./resolve/bindings.ts";
@@ -35,6 +36,7 @@ export function parseSearch(definition: IndexDefinition, words: readonly string[
     needsScores: showsScores,
     dialect,
     content: flags.has("NOCONTENT") || returned?.length === 0 ? "none" : (returned ?? "all"),
+    markup: resolveMarkup(definition, options),
     distanceName,
     showsScores,
     timeoutMs,

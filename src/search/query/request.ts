@@ -1,5 +1,6 @@
 // FT.SEARCH after parsing. All texts are byte strings (resp/byte-text.ts).
 import type { Query } from "../../engine/search/model.ts";
+import type { Markup } from "./markup.ts";
 
 /** One entry of RETURN. */
 export interface ReturnedField {
@@ -13,6 +14,8 @@ export interface SearchRequest extends Query {
   readonly dialect: number;
   /** `all` without RETURN; `none` with NOCONTENT or `RETURN 0`. */
   readonly content: "all" | "none" | readonly ReturnedField[];
+  /** HIGHLIGHT and SUMMARIZE. */
+  readonly markup?: Markup | undefined;
   /** The name under which the reply has the distance of a vector query. */
   readonly distanceName: string | undefined;
   /** WITHSCORES. */

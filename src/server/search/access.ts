@@ -9,7 +9,7 @@ import { ReplyError } from "../../resp/errors.ts";
 import type { IndexDefinition } from "../../search/definition/model.ts";
 
 export type SearchCommand =
-  `ft.${"aggregate" | "alter" | "create" | "dropindex" | "hybrid" | "info" | "search"}`;
+  `ft.${"aggregate" | "alter" | "create" | "dropindex" | "hybrid" | "info" | "search" | "tagvals"}`;
 
 export class SearchAccess {
   /** @param commands the commands under their original names */

@@ -16,7 +16,11 @@ export interface ClusterSearch {
   readonly create: Request;
   readonly drop: Request;
   readonly info: Request;
-  query(client: ClientConnection, kind: "search" | AggregationKind, words: readonly string[]): boolean;
+  query(
+    client: ClientConnection,
+    kind: "search" | "tagvals" | AggregationKind,
+    words: readonly string[],
+  ): boolean;
   /** `words` are the arguments of FT.CURSOR. */
   cursor(client: ClientConnection, database: number, words: readonly string[]): boolean;
   /** Called on a master while a TEMPORARY index is idle there. Returns false if this node must drop it alone. */

@@ -15,7 +15,7 @@ import type { Changes } from "../writes/changes.ts";
 import type { ExecutionFrame } from "../writes/frame.ts";
 import type { LiveIndex } from "./live-index.ts";
 import type { IndexMaintenance } from "./maintenance.ts";
-import { type ReadyIndex, runQuery } from "./query.ts";
+import { listTags, type ReadyIndex, runQuery } from "./query.ts";
 import { statsOf } from "./stats.ts";
 
 /** The steps that a request does before it waits for an index: at least the first number, and within the time. */
@@ -152,10 +152,20 @@ export class Indexes {
     return this.read(name, request, visibility, (index) => runQuery(index, request, visibility, isOverdue));
   }
 
+  /** Returns the tags of a field. Throws like `search`. */
+  tags(
+    name: string,
+    field: number,
+    visibility: Visibility,
+    isOverdue = deadline(this.timeLimitMs()),
+  ): string[] {
+    return this.read(name, undefined, visibility, (index) => listTags(index, field, visibility, isOverdue));
+  }
+
   /** Calls `use` with the index. Throws a ReplyError if the index is missing, or a visible slot is unready. */
   read<T>(
     name: string,
-    request: Pick<SearchRequest, "dialect">,
+    request: Pick<SearchRequest, "dialect"> | undefined,
     visibility: Visibility,
     use: (index: ReadyIndex) => T,
   ): T {
@@ -163,7 +173,8 @@ export class Indexes {
       const index = this.#use(name);
       const { counters, definition, entries, reader } = index;
       if (entries === undefined || !index.isReady(visibility.slots)) throw this.#notReady(index, visibility);
-      counters.dialectUses[request.dialect - 1] = (counters.dialectUses[request.dialect - 1] ?? 0) + 1;
+      if (request !== undefined)
+        counters.dialectUses[request.dialect - 1] = (counters.dialectUses[request.dialect - 1] ?? 0) + 1;
       return use({ definition, entries, reader });
     });
   }

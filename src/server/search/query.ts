@@ -4,6 +4,7 @@ import type { Hit, Hits, Visibility } from "../../engine/search/model.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import type { IndexDefinition } from "../../search/definition/model.ts";
 import type { DocumentReader } from "../../search/documents/reader.ts";
+import { Highlighter } from "../../search/highlights/highlighter.ts";
 import type { SearchRequest } from "../../search/query/request.ts";
 import { Budget } from "../../search/results/budget.ts";
 import type { Results, Row } from "../../search/results/model.ts";
@@ -12,6 +13,7 @@ import { compareHits } from "../../search/results/order.ts";
 /** Estimates for the objects around the text. */
 const BYTES_PER_HIT = 200;
 const BYTES_PER_FIELD = 100;
+const BYTES_PER_TAG = 50;
 /** The most matches that are sorted by a field that is not SORTABLE. */
 const MAX_SORTED_MATCHES = 500_000;
 const BYTES_PER_COMPARISON = 8;
@@ -30,13 +32,30 @@ export function runQuery(
 ): Results {
   const budget = new Budget(isOverdue);
   const { total, hits } = findHits(index, request, visibility, budget);
+  const highlighter = request.markup && new Highlighter(index.definition, request, request.markup, budget);
   const rows = hits.map((hit): Row => {
-    const content = index.reader.content(hit.key, request, hit, budget.onWork);
+    const content = index.reader.content(hit.key, request, hit, budget.onWork, highlighter);
     budget.keep(BYTES_PER_HIT + hit.key.length);
     for (const [label, value] of content) budget.keep(BYTES_PER_FIELD + label.length + (value?.length ?? 0));
     return { key: hit.key, score: hit.score, distance: hit.distance, sortValue: hit.sortValue, content };
   });
   return { total, rows };
+}
+
+/** Returns the tags that the visible documents have in a field. */
+export function listTags(
+  { entries }: ReadyIndex,
+  field: number,
+  visibility: Visibility,
+  isOverdue: () => boolean,
+): string[] {
+  const budget = new Budget(isOverdue);
+  const tags: string[] = [];
+  entries.visitTags(field, visibility, isOverdue, (tag) => {
+    budget.keep(BYTES_PER_TAG + tag.length);
+    tags.push(tag);
+  });
+  return tags;
 }
 
 function findHits(index: ReadyIndex, request: SearchRequest, visibility: Visibility, budget: Budget): Hits {

@@ -25,7 +25,7 @@ export class IndexScope {
   /** Returns the database of the index for a query or a cursor. */
   ofQuery(
     client: Client,
-    command: `ft.${"aggregate" | "cursor" | "hybrid" | "info" | "search"}`,
+    command: `ft.${"aggregate" | "cursor" | "hybrid" | "info" | "search" | "tagvals"}`,
     name: string,
   ): number {
     const { database } = client;

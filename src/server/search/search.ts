@@ -32,6 +32,7 @@ import {
   UNKNOWN_INDEX,
 } from "../../search/results/errors.ts";
 import { writeResults } from "../../search/results/reply.ts";
+import { tagFieldOf, writeTags } from "../../search/results/tags.ts";
 import type { Conditions } from "../base/conditions.ts";
 import type { NodeRole } from "../base/role.ts";
 import { connectionOf } from "../connections/client.ts";
@@ -254,6 +255,21 @@ export class NodeSearch implements Search {
           const part = aggregations.part(definition.name, plan, visibility, isOverdue, database);
           aggregations.reply(out, request, [part], startedAtMs, isOverdue);
         },
+      };
+    });
+  }
+
+  tagValues(client: Client, words: readonly string[], reply: Reply): void {
+    const database = this.parts.scope.ofQuery(client, "ft.tagvals", words[0]!);
+    if (this.#clusterOf(database)?.query(connectionOf(client), "tagvals", words) === true) return;
+    const indexes = this.parts.indexes.of(database);
+    this.#whenReady(client, database, words[0]!, reply, (definition) => {
+      const visibility = this.#visibility(client, "ft.tagvals", definition, database);
+      const field = tagFieldOf(definition, words[1]);
+      return {
+        limitMs: indexes.timeLimitMs(),
+        run: (out, isOverdue) =>
+          writeTags(out, [indexes.tags(definition.name, field, visibility, isOverdue)]),
       };
     });
   }

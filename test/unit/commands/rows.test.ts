@@ -60,6 +60,7 @@ const LOOSE_ARITY: ReadonlySet<string> = new Set([
   "ft.hybrid",
   "ft.info",
   "ft.search",
+  "ft.tagvals",
   "geohash",
   "geopos",
   "hotkeys|start",

@@ -64,7 +64,7 @@ export class ClusterCommands implements ClusterSearch {
 
   query(
     client: ClientConnection,
-    kind: "search" | AggregationKind,
+    kind: "search" | "tagvals" | AggregationKind,
     [name = "", ...words]: readonly string[],
   ): boolean {
     const { coordinator, indexes } = this.parts;
@@ -73,7 +73,9 @@ export class ClusterCommands implements ClusterSearch {
     return this.#block(client, "read", (operation) =>
       kind === "search"
         ? coordinator.search(operation, client.user, name, words)
-        : coordinator.aggregate(operation, client.user, kind, name, words),
+        : kind === "tagvals"
+          ? coordinator.tagValues(operation, client.user, name, words)
+          : coordinator.aggregate(operation, client.user, kind, name, words),
     );
   }
 

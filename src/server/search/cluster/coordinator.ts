@@ -13,7 +13,7 @@ import type { Question } from "../../../search/cluster/messages.ts";
 import { tombstoneOf } from "../../../catalog/reconciliation.ts";
 import { countShardsWithSlots } from "../../../search/cluster/shard-slots.ts";
 import { TABLE } from "../../../search/cluster/tables.ts";
-import { NOTHING, RESULTS, STATS } from "../../../search/cluster/words.ts";
+import { NOTHING, RESULTS, STATS, TAGS } from "../../../search/cluster/words.ts";
 import { writeInfo } from "../../../search/definition/info.ts";
 import { type IndexDefinition, isExtended } from "../../../search/definition/model.ts";
 import { addStats, type IndexStats, NO_STATS } from "../../../search/definition/stats.ts";
@@ -22,6 +22,7 @@ import { INDEX_EXISTS, noSuchIndex, UNKNOWN_INDEX } from "../../../search/result
 import { mergeResults } from "../../../search/results/merge.ts";
 import type { Results } from "../../../search/results/model.ts";
 import { writeResults } from "../../../search/results/reply.ts";
+import { tagFieldOf, writeTags } from "../../../search/results/tags.ts";
 import type { SearchAccess } from "../access.ts";
 import type { AggregationKind, Aggregations } from "../aggregations.ts";
 import type { Indexes } from "../indexes.ts";
@@ -95,6 +96,23 @@ export class Coordinator {
             .toSorted((a, b) => Number(a.from > b.from) - Number(a.from < b.from))
             .map(({ value }) => value);
           operation.end((reply) => aggregations.reply(reply, request, parts, startedAtMs));
+        },
+      };
+    });
+  }
+
+  /** @param words the name of the field */
+  tagValues(operation: Operation, user: User, name: string, words: readonly string[]): void {
+    this.#read<string[]>(operation, name, (definition) => {
+      this.parts.access.patterns(user, "ft.tagvals", definition);
+      tagFieldOf(definition, words[0]);
+      return {
+        question: { operation: "tagvals", user: nameOf(this.parts.users, user), words },
+        codec: TAGS,
+        timeoutMs: timeoutFor(this.parts.indexes.timeLimitMs()),
+        done: (answers) => {
+          const parts = answers.map(({ value }) => value);
+          operation.end((reply) => writeTags(reply, parts));
         },
       };
     });

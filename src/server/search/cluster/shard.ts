@@ -12,11 +12,12 @@ import { unavailable } from "../../../catalog/messages.ts";
 import { isRead, type QueryRequest, type Request, type Response } from "../../../search/cluster/messages.ts";
 import { type CoveredSlots, coveredSlots, without } from "../../../search/cluster/shard-slots.ts";
 import { CHUNK, TABLE } from "../../../search/cluster/tables.ts";
-import { RESULTS, STATS } from "../../../search/cluster/words.ts";
+import { RESULTS, STATS, TAGS } from "../../../search/cluster/words.ts";
 import { parseCursorRequest } from "../../../search/aggregate/plan/cursor.ts";
 import type { IndexDefinition } from "../../../search/definition/model.ts";
 import { parseSearch } from "../../../search/query/parse.ts";
 import { shardQuery } from "../../../search/results/merge.ts";
+import { tagFieldOf } from "../../../search/results/tags.ts";
 import type { Conditions } from "../../base/conditions.ts";
 import { SlotReport } from "../../catalogs/slot-report.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
@@ -38,6 +39,7 @@ const COMMANDS = {
   search: "ft.search",
   aggregate: "ft.aggregate",
   hybrid: "ft.hybrid",
+  tagvals: "ft.tagvals",
   info: "ft.info",
   check: "ft.dropindex",
   checkIdle: "ft.dropindex",
@@ -133,6 +135,10 @@ export class LocalShard {
     if (unready !== undefined) covered = without(covered, unready, cause);
     if (isEmptyBitmap(covered.slots)) return this.#answer(covered, []);
     const visibility = { slots: covered.slots, keyPatterns };
+    if (operation === "tagvals") {
+      const field = tagFieldOf(definition, request.words[0]);
+      return this.#answer(covered, TAGS.write(indexes.tags(name, field, visibility)));
+    }
     if (operation !== "search") {
       const plan = parsePlan(operation, definition, request.words);
       return this.#answer(covered, TABLE.write(this.parts.aggregations.part(name, plan, visibility)));

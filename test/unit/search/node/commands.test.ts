@@ -63,7 +63,7 @@ test.each([
 });
 
 test("only the supported commands are listed", () => {
-  const names = "_list aggregate alter create cursor dropindex hybrid info search"
+  const names = "_list aggregate alter create cursor dropindex hybrid info search tagvals"
     .split(" ")
     .map((name) => `ft.${name}`);
   expect(must("COMMAND LIST FILTERBY MODULE search")).toEqual(names);

@@ -1,5 +1,6 @@
 // The target of an atomic slot migration and its replica index the keys before the target owns them.
 import { expect } from "bun:test";
+import { fullBitmap } from "../../../../../src/cluster/bus/slot-bitmap.ts";
 import { variants } from "../../../../support/repetitions.ts";
 import type { Plain } from "../../../../support/resp.ts";
 import type { Simulation } from "../../../io/simulation.ts";
@@ -24,7 +25,8 @@ const MOVED = 600;
 const OWN = 10;
 /** The keys that a search may have to index after the transfer. */
 const TOLERATED = 64;
-const CREATE = "FT.CREATE i SCHEMA n NUMERIC t TEXT v VECTOR HNSW 6 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2";
+const CREATE =
+  "FT.CREATE i SCHEMA n NUMERIC t TEXT t AS tag TAG v VECTOR HNSW 6 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2";
 
 const movedKey = (n: number): string => keyIn(n % (LAST_SLOT + 1), n);
 const ownKey = (n: number): string => keyIn(6000, n);
@@ -134,6 +136,14 @@ scenario("imported documents affect no result before the transfer, and follow la
   await source.must("HSET", movedKey(3), "t", "changed");
   await source.must("HSET", movedKey(MOVED), "t", "changed");
   await untilEntries(sim, [target], OWN + MOVED - 2);
+  const { indexes } = target.node!.layers.search;
+  for (const slots of [undefined, fullBitmap()])
+    expect(indexes.tags("i", 2, { slots, keyPatterns: undefined })).toEqual(["common word of the target"]);
+  expect(await run(other, "FT.TAGVALS i tag")).toEqual([
+    "changed",
+    "common moved",
+    "common word of the target",
+  ]);
   expect(isFinished(await stateOf(source))).toBeFalse();
   resume();
   expect(await untilEnded(sim, migration)).toBe("success");
