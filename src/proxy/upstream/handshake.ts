@@ -20,7 +20,7 @@ const PROBE_INTERVAL_MS = 2000;
 const UNSUPPORTED = /^(ERR|NOPERM|NOAUTH) /;
 const CANNOT_CONFINE = new ReplyError(
   "NOPERM the database's owner cannot enforce this user's rules for databases: " +
-    "it needs a release after 0.4.0, and the proxy's own user needs CLIENT SETINFO",
+    "it needs slotmesh 0.5.0 or later, and the proxy's own user needs CLIENT SETINFO",
 );
 
 interface Step {
