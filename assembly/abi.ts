@@ -740,6 +740,7 @@ export const FILTER_AND = 6;
 export const FILTER_OR = 7;
 export const FILTER_NOT = 8;
 export const FILTER_OPTIONAL = 9;
+export const FILTER_DOCUMENTS = 10;
 export const PATTERN_EXACT = 0;
 export const PATTERN_PREFIX = 1;
 export const PATTERN_SUFFIX = 2;
@@ -749,6 +750,17 @@ export const ORDER_BY_SCORE = 0;
 export const ORDER_BY_DISTANCE = 1;
 export const ORDER_BY_FIELD = 2;
 export const ORDER_NONE = 3;
+/** The hits are the filter's terms, and their scores are the numbers of documents that contain them. */
+export const ORDER_TERMS = 4;
+/** The scorers from DISMAX on use no statistics. */
+export const SCORER_BM25STD = 0;
+export const SCORER_BM25STD_TANH = 1;
+export const SCORER_BM25 = 2;
+export const SCORER_TFIDF = 3;
+export const SCORER_TFIDF_DOCNORM = 4;
+export const SCORER_DISMAX = 5;
+export const SCORER_DOCSCORE = 6;
+export const SCORER_HAMMING = 7;
 /** The most terms that the prefix, suffix, infix and fuzzy patterns of one query may match together. */
 export const SEARCH_MAX_EXPANSIONS = 250000;
 /** The reasons for which a query fails. */

@@ -4,6 +4,7 @@
 import {
   FILTER_ALL,
   FILTER_AND,
+  FILTER_DOCUMENTS,
   FILTER_OR,
   FILTER_PHRASE,
   FILTER_RADIUS,
@@ -48,6 +49,11 @@ function visitNode(run: Run, node: Node, visit: Visitor): void {
       visitPostings(run, run.index.dictionary().postings(termOf(node, i).id), visit);
   } else if (kind == FILTER_RANGE ? !isWide(run, node) : kind == FILTER_RADIUS) {
     visitSpans(run, node, visit);
+  } else if (kind == FILTER_DOCUMENTS) {
+    for (let at = node.body(); at < node.end() && run.spend(1); at += 4) {
+      const document = run.index.document(load<u32>(at));
+      if (document.isSearchable) offer(run, document, visit);
+    }
   } else if (kind == FILTER_AND || kind == FILTER_PHRASE) {
     let rarest = node.child();
     while (rarest.estimate != node.estimate) rarest = rarest.sibling();

@@ -3,6 +3,7 @@
 import {
   FILTER_ALL,
   FILTER_AND,
+  FILTER_DOCUMENTS,
   FILTER_NOT,
   FILTER_OPTIONAL,
   FILTER_OR,
@@ -16,10 +17,11 @@ import {
 import { idOf } from "../store/ids";
 import { Document } from "../store/index";
 import { DocumentRecord } from "../store/record";
-import { NO_MATCH, termScore } from "./bm25";
 import { Node, RadiusNode, RangeNode, WithinNode } from "./filter";
 import { isPermitted } from "./permissions";
+import { isWithinSlop } from "./proximity";
 import { Run } from "./run";
+import { NO_MATCH, termScore, unite } from "./scorers";
 import { isInCircle } from "./spans";
 import { hasTermAt, scoreTerms, termOf } from "./terms";
 
@@ -35,9 +37,9 @@ export function isVisible(run: Run, document: Document): bool {
  */
 export function evaluate(run: Run, node: Node, document: Document, isScoring: bool): f64 {
   if (node.estimate == 0 || !run.spend(1)) return NO_MATCH;
-  switch (node.kind) {
+  switch (<i32>node.kind) {
     case FILTER_ALL:
-      return termScore(1, 1, document.length, run.averageLength);
+      return termScore(run, 1, 1, document.length);
     case FILTER_TERMS:
       return scoreTerms(run, node, document, isScoring);
     case FILTER_PHRASE: {
@@ -49,14 +51,20 @@ export function evaluate(run: Run, node: Node, document: Document, isScoring: bo
       return hasValue(run, node, document.record) ? 0 : NO_MATCH;
     case FILTER_WITHIN:
       return isNaN(distanceWithin(run, changetype<WithinNode>(node), document)) ? NO_MATCH : 0;
-    case FILTER_AND:
-      return evaluateAll(run, node, document, isScoring);
+    case FILTER_DOCUMENTS:
+      return hasId(node, idOf(document.item)) ? 0 : NO_MATCH;
+    case FILTER_AND: {
+      const score = evaluateAll(run, node, document, isScoring);
+      return score == NO_MATCH || !node.hasSlop() || isWithinSlop(run, node, document.record)
+        ? score
+        : NO_MATCH;
+    }
     case FILTER_OR:
       return evaluateAny(run, node, document, isScoring);
     case FILTER_NOT:
       return evaluate(run, node.child(), document, false) == NO_MATCH ? 0 : NO_MATCH;
     case FILTER_OPTIONAL:
-      return isScoring ? max(evaluate(run, node.child(), document, true), 0) : 0;
+      return isScoring || run.hasSlop ? max(evaluateAny(run, node, document, isScoring), 0) : 0;
     default:
       return unreachable();
   }
@@ -76,11 +84,23 @@ function evaluateAny(run: Run, node: Node, document: Document, isScoring: bool):
   let sum = NO_MATCH;
   for (let child = node.child(); node.contains(child) && run.spend(1); child = child.sibling()) {
     const score = evaluate(run, child, document, isScoring);
+    child.isMatch = score != NO_MATCH;
     if (score == NO_MATCH) continue;
-    if (!isScoring) return score;
-    sum = max(sum, 0) + score;
+    if (!isScoring && !run.hasSlop) return score;
+    sum = unite(run, max(sum, 0), score);
   }
   return sum;
+}
+
+function hasId(node: Node, doc: u32): bool {
+  for (let low: u32 = 0, high = (<u32>(node.end() - node.body())) >> 2; low < high;) {
+    const middle = (low + high) >> 1;
+    const found = load<u32>(node.body() + (middle << 2));
+    if (found == doc) return true;
+    if (found < doc) low = middle + 1;
+    else high = middle;
+  }
+  return false;
 }
 
 function hasValue(run: Run, node: Node, record: DocumentRecord): bool {

@@ -6,6 +6,7 @@ import {
   ORDER_BY_FIELD,
   ORDER_BY_SCORE,
   ORDER_NONE,
+  ORDER_TERMS,
   SEARCH_OVERDUE,
   SEARCH_TEXT_FLAG,
 } from "../../abi";
@@ -15,16 +16,17 @@ import { leadingValue } from "../store/names";
 import { idOf } from "../store/ids";
 import { Document, SearchIndex } from "../store/index";
 import { Numbers } from "../store/record";
-import { NO_MATCH } from "./bm25";
 import { hasExactCandidates, visitCandidates } from "./candidates";
 import { distanceWithin, evaluate } from "./evaluate";
 import { WithinNode } from "./filter";
 import { NEAREST, findNearest } from "./nearest";
 import { plan } from "./plan";
+import { clearProximity, distancePenalty } from "./proximity";
 import { Hit, Ranking } from "./ranking";
 import { Request, Run } from "./run";
+import { NO_MATCH, documentScore, penalizesDistance } from "./scorers";
 import { clearSpans } from "./spans";
-import { clearTerms } from "./terms";
+import { clearTerms, visitTerms } from "./terms";
 
 /** After `execute`: the results up to the end of the page. Those of the page are in order. */
 export const RESULTS = Ranking.over(
@@ -42,13 +44,23 @@ export function execute(index: SearchIndex, request: Request): i32 {
   run.begin(index, request);
   RESULTS.begin(request.limit == 0 ? 0 : request.offset + request.limit, request.isDescending != 0);
   plan(run, request.filter());
-  if (run.failure == 0) collect(run);
-  if (!isStreamed(request)) RESULTS.sort(run, request.offset);
-  completePage(run);
+  if (request.order == ORDER_TERMS) visitTerms(run, addTerm);
+  else {
+    if (run.failure == 0) collect(run);
+    if (!isStreamed(request)) RESULTS.sort(run, request.offset);
+    completePage(run);
+  }
+  clearProximity();
   clearTerms();
   clearSpans();
   NEAREST.hits.clear();
   return run.failure != 0 ? run.failure : <i32>run.total;
+}
+
+function addTerm(run: Run, item: usize, containing: u32): void {
+  OFFERED.item = item;
+  OFFERED.score = containing;
+  RESULTS.append(run, OFFERED);
 }
 
 /**
@@ -89,7 +101,7 @@ function consider(run: Run, document: Document): void {
     isScoring || !hasExactCandidates(run, filter) ? evaluate(run, filter, document, isScoring) : 0;
   if (score == NO_MATCH) return;
   const distance: f32 = run.request.order == ORDER_BY_DISTANCE ? rangeDistance(run, document) : NaN;
-  addResult(run, document, isScoring ? weigh(score, document) : 0, distance);
+  addResult(run, document, ranksByScore(run) ? weigh(run, score, document) : 0, distance);
 }
 
 function addResult(run: Run, document: Document, score: f64, distance: f32): void {
@@ -141,12 +153,13 @@ function rangeDistance(run: Run, document: Document): f32 {
 /** Returns the score of a result. As in RediSearch, neighbours without a filter score 0. */
 function scoreOf(run: Run, document: Document): f64 {
   const filter = run.request.filter();
-  if (run.request.nearestVectorAt != 0 && filter.kind == FILTER_ALL) return 0;
-  return weigh(evaluate(run, filter, document, true), document);
+  const isUnfiltered = run.request.nearestVectorAt != 0 && filter.kind == FILTER_ALL;
+  return weigh(run, isUnfiltered ? 0 : evaluate(run, filter, document, true), document);
 }
 
-/** Applies a document's own score. An infinite weight can make the product NaN, which has no place in an order. */
-function weigh(score: f64, document: Document): f64 {
-  const product = score * <f64>document.score;
-  return isNaN(product) ? 0 : product;
+/** Completes the last evaluation's score. An infinite weight can make it NaN, which has no place in an order. */
+function weigh(run: Run, sum: f64, document: Document): f64 {
+  let score = documentScore(run, sum, document);
+  if (penalizesDistance(run)) score /= distancePenalty(run, run.request.filter(), document.record);
+  return isNaN(score) ? 0 : score;
 }

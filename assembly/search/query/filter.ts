@@ -5,21 +5,34 @@
 //   AND, OR, NOT, OPTIONAL    children
 //   PHRASE                    one TERMS node per word
 //   TERMS                     patterns, any of which may match
+//   DOCUMENTS                 ascending ids, as u32
 //   RANGE, RADIUS, WITHIN     see the subclasses
 
 @unmanaged
 export class Node {
   /** A FILTER_ constant. */
-  kind: u32;
+  kind: u16;
+  /** AND: its operands must occur in their order. */
+  isInOrder: bool;
+  /** In a child of OR or OPTIONAL: the result of its last evaluation. */
+  isMatch: bool;
   /** The size of the node with everything that follows it. */
   bytes: u32;
-  /** A field's number. For TERMS and PHRASE: a mask of TEXT fields. */
+  /** A field's number. For TERMS and PHRASE: a mask of TEXT fields. For AND: 0, or 1 more than its slop. */
   field: u32;
   /** Set by plan.ts, like the next two: an upper bound on the number of matches. */
   estimate: u32;
   /** TERMS: its part of the list of terms. RANGE and RADIUS: its part of the list of spans. */
   first: u32;
   count: u32;
+
+  @inline hasSlop(): bool {
+    return this.field != 0;
+  }
+
+  @inline slop(): u32 {
+    return this.field - 1;
+  }
 
   @inline body(): usize {
     return changetype<usize>(this) + offsetof<Node>();

@@ -3,11 +3,11 @@ import { FILTER_ALL, SEARCH_NO_MEMORY, VECTOR_HNSW } from "../../abi";
 import { Scratch } from "../../heap/scratch";
 import { Document } from "../store/index";
 import { VECTOR_NO_MEMORY } from "../vector/query";
-import { NO_MATCH } from "./bm25";
 import { visitCandidates } from "./candidates";
 import { distanceFrom, evaluate, isVisible } from "./evaluate";
 import { Hit, Ranking } from "./ranking";
 import { Run } from "./run";
+import { NO_MATCH } from "./scorers";
 
 /** This many candidates are always searched exactly. */
 const FEW_CANDIDATES: f64 = 1000;

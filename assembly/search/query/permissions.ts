@@ -24,7 +24,7 @@ export function isPermitted(run: Run, document: Document): bool {
 export function countPermitted(run: Run, term: u32, enough: u32): u32 {
   const index = run.index;
   const postings = index.dictionary().postings(term);
-  if (run.documents == index.searchable) return postings.count;
+  if (run.permitted == index.searchable) return postings.count;
   if (postings.blocks == 0) return u32(isPermitted(run, index.document(<u32>postings.root)));
   let count: u32 = 0;
   for (let i: u32 = 0; i < postings.blocks && count < enough; i++) {

@@ -2,6 +2,7 @@
 // estimates decide where the candidates come from (candidates.ts).
 import {
   FILTER_AND,
+  FILTER_DOCUMENTS,
   FILTER_NOT,
   FILTER_OPTIONAL,
   FILTER_OR,
@@ -23,19 +24,22 @@ export function plan(run: Run, node: Node): void {
 /** Returns an upper bound on the number of matches. */
 function prepare(run: Run, node: Node): u64 {
   let matches: u64 = run.index.searchable;
-  switch (node.kind) {
+  switch (<i32>node.kind) {
     case FILTER_TERMS:
       return expand(run, node);
     case FILTER_RANGE:
       return coverRange(run, changetype<RangeNode>(node));
     case FILTER_RADIUS:
       return coverCircle(run, changetype<RadiusNode>(node));
+    case FILTER_DOCUMENTS:
+      return (node.end() - node.body()) >> 2;
     case FILTER_WITHIN:
       run.index.field(node.field).vectors().prepareQuery(changetype<WithinNode>(node).vector());
       if (run.within == null) run.within = changetype<WithinNode>(node);
       break;
     case FILTER_AND:
     case FILTER_PHRASE:
+      if (node.kind == FILTER_AND && node.hasSlop()) run.hasSlop = true;
       for (let child = node.child(); node.contains(child); child = child.sibling()) {
         plan(run, child);
         matches = min<u64>(matches, child.estimate);

@@ -4,6 +4,7 @@ import { isSearchOverdue } from "../../env";
 import { Scratch } from "../../heap/scratch";
 import { SearchIndex } from "../store/index";
 import { Node, WithinNode } from "./filter";
+import { Statistics } from "./statistics";
 
 /** A step takes some tens of nanoseconds. */
 const STEPS_PER_POLL: i32 = 16384;
@@ -31,8 +32,11 @@ export class Request {
   filterAt: u32;
   /** If restricted: the number and the total length of the permitted documents. 0 if no score is needed. */
   documents: u32;
-  readonly padding: u32;
+  /** A SCORER_ constant. */
+  scorer: u32;
   totalLength: f64;
+  statisticsAt: u32;
+  readonly padding: u32;
 
   /** True if some documents may not be permitted. */
   @inline isRestricted(): bool {
@@ -62,7 +66,12 @@ export class Run {
   resultLength: f64;
   /** The filter's first WITHIN node outside a negation, which gives the hits their distance. */
   within: WithinNode | null;
-  /** The number and the average length of the permitted documents. */
+  /** True if an AND node has a slop, and so needs `isMatch` of every alternative. */
+  hasSlop: bool;
+  /** The number of permitted documents, or 0 if it is unknown. */
+  permitted: u32;
+  statistics: Statistics | null;
+  /** The number and the average length of the documents that scores refer to. */
   documents: u32;
   averageLength: f64;
 
@@ -72,8 +81,14 @@ export class Run {
     this.request = request;
     this.stepsLeft = STEPS_PER_POLL;
     const isRestricted = request.isRestricted();
-    const totalLength = isRestricted ? request.totalLength : index.totalLength;
-    this.documents = isRestricted ? request.documents : index.searchable;
+    let totalLength = isRestricted ? request.totalLength : index.totalLength;
+    this.documents = this.permitted = isRestricted ? request.documents : index.searchable;
+    if (request.statisticsAt != 0) {
+      const statistics = changetype<Statistics>(request.part(request.statisticsAt));
+      this.statistics = statistics;
+      this.documents = max<u32>(statistics.documents, 1);
+      totalLength = statistics.totalLength;
+    }
     this.averageLength = totalLength / <f64>max<u32>(this.documents, 1);
   }
 

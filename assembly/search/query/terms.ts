@@ -5,6 +5,7 @@
 import {
   PATTERN_EXACT,
   PATTERN_PREFIX,
+  SCORER_DISMAX,
   SEARCH_MAX_EXPANSIONS,
   SEARCH_RANGE_BYTES,
   SEARCH_TOO_MANY_TERMS,
@@ -18,11 +19,11 @@ import { idOf } from "../store/ids";
 import { Document } from "../store/index";
 import { DocumentRecord } from "../store/record";
 import { NO_ID } from "../store/rows";
-import { NO_MATCH, inverseFrequency, termScore } from "./bm25";
 import { Node, Pattern } from "./filter";
 import { matchesPattern } from "./patterns";
 import { countPermitted } from "./permissions";
 import { Run } from "./run";
+import { NO_MATCH, inverseFrequency, termScore, usesStatistics } from "./scorers";
 
 @unmanaged
 export class Term {
@@ -112,10 +113,33 @@ function addTerm(run: Run, node: Node, pattern: Pattern, id: u32): void {
 
 function weightOf(run: Run, term: Term): f64 {
   if (isNaN(term.weight)) {
-    const containing = countPermitted(run, term.id, u32.MAX_VALUE);
-    term.weight = changetype<Pattern>(term.pattern).weight * inverseFrequency(run.documents, containing);
+    const rarity = usesStatistics(run) ? inverseFrequency(run, countContaining(run, term.id)) : 1;
+    term.weight = changetype<Pattern>(term.pattern).weight * rarity;
   }
   return term.weight;
+}
+
+function countContaining(run: Run, id: u32): u32 {
+  const statistics = run.statistics;
+  if (statistics == null) return countPermitted(run, id, u32.MAX_VALUE);
+  return min(statistics.containing(run.index.dictionary().postings(id).item), run.documents);
+}
+
+/** Passes each term of the planned filter to `visit`: its item, and the number of documents that contain it. */
+export function visitTerms(run: Run, visit: (run: Run, item: usize, containing: u32) => void): void {
+  for (let at = TERMS.start; at < TERMS.end() && run.spend(1); at += offsetof<Term>()) {
+    const id = changetype<Term>(at).id;
+    const containing = countContaining(run, id);
+    if (containing != 0) visit(run, run.index.dictionary().postings(id).item, containing);
+  }
+}
+
+/** Returns the `data` of a term that both a node and a record have, or 0. `index` counts in the shorter of their lists. */
+export function dataOfTerm(node: Node, record: DocumentRecord, index: u32): u32 {
+  if (node.count <= record.terms) return record.term(termOf(node, index).id);
+  const entry = record.entry(index);
+  const at = firstWithId(node, entry.id);
+  return at < node.count && termOf(node, at).id == entry.id ? entry.data : 0;
 }
 
 /** Returns a document's score for a node, or NO_MATCH. Without `isScoring`, a match scores 0. */
@@ -135,18 +159,14 @@ export function scoreTerms(run: Run, node: Node, document: Document, isScoring: 
       if (!isScoring) return 0;
       const term = termOf(node, at);
       const share = shareAt(shares++);
-      share.score = termScore(
-        weightOf(run, term),
-        record.frequency(data),
-        document.length,
-        run.averageLength,
-      );
+      share.score = termScore(run, weightOf(run, term), record.frequency(data), document.length);
       share.place = term.place;
       share.pattern = term.pattern;
     }
   }
   run.spend(shares);
-  return shares == 0 ? NO_MATCH : shares == 1 ? shareAt(0).score : sumShares(shares);
+  if (shares <= 1) return shares == 0 ? NO_MATCH : shareAt(0).score;
+  return run.request.scorer == SCORER_DISMAX ? highestShare(shares) : sumShares(shares);
 }
 
 /** Returns true if one of a node's terms is at a position of a document. */
@@ -170,6 +190,12 @@ function firstWithId(node: Node, id: u32): u32 {
 
 function shareAt(index: u32): Share {
   return changetype<Share>(SPARE.start + index * offsetof<Share>());
+}
+
+function highestShare(count: u32): f64 {
+  let highest: f64 = 0;
+  for (let i: u32 = 0; i < count; i++) highest = max(highest, shareAt(i).score);
+  return highest;
 }
 
 /**

@@ -11,14 +11,17 @@ import { Input } from "./input.ts";
 import type {
   EngineIndexStats,
   FieldLayout,
+  Filter,
   Hits,
   IndexedDocument,
   Query,
   Revision,
   Scan,
+  Statistics,
   Visibility,
 } from "./model.ts";
-import { encodeQuery } from "./query.ts";
+import { hasScores, usesStatistics } from "./model.ts";
+import { encodeQuery, type EngineQuery, type QueryContext } from "./query.ts";
 
 const NO_ID = -1;
 const MAX_U32 = 0xffff_ffff;
@@ -129,7 +132,10 @@ export class EngineIndex {
 
   /** Returns the figures of the whole index, or undefined if no change of the key needs to be recorded. */
   #trackedCorpus(key: string): Corpus | undefined {
-    if (this.#corpora.isEmpty || this.#hidden?.hasKey(key) === true) return undefined;
+    return this.#corpora.isEmpty || this.#hidden?.hasKey(key) === true ? undefined : this.#wholeCorpus();
+  }
+
+  #wholeCorpus(): Corpus {
     const { wasm } = this.memory;
     return {
       documents: wasm.searchDocumentCount(this.#handle),
@@ -168,12 +174,13 @@ export class EngineIndex {
    */
   search(query: Query, visibility: Visibility, isOverdue: () => boolean): Hits {
     const read = (total: number): Hits => ({ total, hits: readHits(this.memory, query, isOverdue) });
-    return this.#run(query, visibility, isOverdue, read);
+    return this.#run(query, visibility, this.#contextOf(query, visibility, isOverdue), isOverdue, read);
   }
 
   /** Like `search`, but calls `visit` for each hit. `visit` may throw and may read keys, but must change nothing. */
   scan(query: Scan, visibility: Visibility, isOverdue: () => boolean, visit: (hit: HitView) => void): void {
-    visitHits(this.memory, visit, (finish) => this.#run(query, visibility, isOverdue, finish));
+    const context = this.#contextOf(query, visibility, isOverdue);
+    visitHits(this.memory, visit, (finish) => this.#run(query, visibility, context, isOverdue, finish));
   }
 
   /** Like `scan`, for the distinct tags that the visible documents have in a field, in byte order. */
@@ -195,20 +202,38 @@ export class EngineIndex {
         visit(resultText(memory).slice(abi.SEARCH_RANGE_BYTES));
       }
     };
-    this.#run(query, visibility, isOverdue, read, "searchTags");
+    this.#run(
+      query,
+      visibility,
+      this.#contextOf(query, visibility, isOverdue),
+      isOverdue,
+      read,
+      "searchTags",
+    );
+  }
+
+  /** Counts the visible documents, and those with each term of a filter. With `slots`, it tests every document. */
+  statistics(filter: Filter, visibility: Visibility, isOverdue: () => boolean): Statistics {
+    const hidden = this.#hidden?.bitmap;
+    const permitted = this.#corpusOf(visibility, isOverdue);
+    const hiddenSlots = visibility.slots?.map((bits, i) => ~bits | (hidden?.[i] ?? 0)) ?? hidden;
+    const query = { ...COUNT_ALL, filter, order: { by: "terms" } } as const;
+    const read = (): Hits["hits"] => readHits(this.memory, COUNT_ALL, isOverdue);
+    const hits = this.#run(query, visibility, { permitted, hiddenSlots }, isOverdue, read);
+    return { ...permitted, terms: new Map(hits.map(({ key, score }) => [key, score])) };
   }
 
   #run<T>(
-    query: Scan,
+    query: EngineQuery,
     visibility: Visibility,
+    context: QueryContext,
     isOverdue: () => boolean,
     read: (total: number) => T,
     call: "searchRun" | "searchTags" = "searchRun",
   ): T {
     const { memory } = this;
-    const permitted = this.#permittedCorpus(query, visibility, isOverdue);
     const input = new Input();
-    encodeQuery(input, this.layouts, query, visibility, permitted, this.#hidden?.bitmap);
+    encodeQuery(input, this.layouts, query, visibility, context, (key) => this.#find(key));
     if (!input.send(memory)) throw OUT_OF_MEMORY;
     memory.isSearchOverdue = isOverdue;
     try {
@@ -224,13 +249,21 @@ export class EngineIndex {
   }
 
   /** Like the statistics of the whole index, those of the permitted keys include all slots that are not hidden. */
-  #permittedCorpus(query: Scan, { keyPatterns }: Visibility, isOverdue: () => boolean): Corpus {
-    const hasScores = query.limit > 0 && (query.needsScores || query.order.by === "score");
-    if (!hasScores || (keyPatterns ?? this.#hidden) === undefined) return EMPTY_CORPUS;
-    return this.#corpora.of(keyPatterns ?? ["*"], () => ({
-      documents: this.search(COUNT_ALL, { slots: undefined, keyPatterns }, isOverdue).total,
+  #contextOf(query: Scan, { keyPatterns }: Visibility, isOverdue: () => boolean): QueryContext {
+    const isNeeded = hasScores(query) && usesStatistics(query.scorer) && query.statistics === undefined;
+    const permitted = isNeeded ? this.#corpusOf({ slots: undefined, keyPatterns }, isOverdue) : EMPTY_CORPUS;
+    return { permitted, hiddenSlots: this.#hidden?.bitmap };
+  }
+
+  #corpusOf(visibility: Visibility, isOverdue: () => boolean): Corpus {
+    const { slots, keyPatterns } = visibility;
+    const measure = (): Corpus => ({
+      documents: this.search(COUNT_ALL, visibility, isOverdue).total,
       length: this.memory.wasm.searchResultLength(),
-    }));
+    });
+    if (slots !== undefined) return measure();
+    if ((keyPatterns ?? this.#hidden) === undefined) return this.#wholeCorpus();
+    return this.#corpora.of(keyPatterns ?? ["*"], measure);
   }
 
   stats(): EngineIndexStats {

@@ -1,6 +1,14 @@
 // What the engine's search indexes store, and what they can be asked. Keys, terms, tags and patterns are byte
 // strings (resp/byte-text.ts). A field is identified by its position in the schema.
 import {
+  SCORER_BM25,
+  SCORER_BM25STD,
+  SCORER_BM25STD_TANH,
+  SCORER_DISMAX,
+  SCORER_DOCSCORE,
+  SCORER_HAMMING,
+  SCORER_TFIDF,
+  SCORER_TFIDF_DOCNORM,
   SEARCH_GROUPS,
   SEARCH_PHONETIC_MARK,
   SEARCH_STEM_MARK,
@@ -123,6 +131,13 @@ export interface NumericRange {
   readonly isMaxExcluded: boolean;
 }
 
+/** Where the operands of an intersection must occur. It concerns only those that match by a word. */
+export interface Proximity {
+  /** The most other words between the first operand and the last. Default: Infinity. */
+  readonly slop?: number | undefined;
+  readonly isInOrder?: boolean | undefined;
+}
+
 /** A condition on a document. `weight` multiplies the text score of a match. Default: 1. */
 export type Filter =
   | { readonly kind: "all" | "none" }
@@ -148,7 +163,9 @@ export type Filter =
       readonly vector: Float32Array;
       readonly distance: number;
     }
-  | { readonly kind: "and" | "or"; readonly children: readonly Filter[] }
+  | { readonly kind: "keys"; readonly keys: readonly string[] }
+  | ({ readonly kind: "and"; readonly children: readonly Filter[] } & Proximity)
+  | { readonly kind: "or"; readonly children: readonly Filter[] }
   /** `optional` matches every document, and adds to the score of those that match its child. */
   | { readonly kind: "not" | "optional"; readonly child: Filter };
 
@@ -178,6 +195,30 @@ export interface Visibility {
   readonly keyPatterns: readonly string[] | undefined;
 }
 
+export const SCORERS = {
+  BM25STD: SCORER_BM25STD as number,
+  "BM25STD.TANH": SCORER_BM25STD_TANH as number,
+  BM25: SCORER_BM25 as number,
+  TFIDF: SCORER_TFIDF as number,
+  "TFIDF.DOCNORM": SCORER_TFIDF_DOCNORM as number,
+  DISMAX: SCORER_DISMAX as number,
+  DOCSCORE: SCORER_DOCSCORE as number,
+  HAMMING: SCORER_HAMMING as number,
+} as const;
+
+export type Scorer = keyof typeof SCORERS;
+
+export const usesStatistics = (scorer: Scorer = "BM25STD"): boolean => SCORERS[scorer] < SCORER_DISMAX;
+
+/** What a score needs to know about all documents. */
+export interface Statistics {
+  readonly documents: number;
+  /** The sum of the documents' lengths. */
+  readonly length: number;
+  /** The number of documents that contain each term. A term starts with its range of the dictionary. */
+  readonly terms: ReadonlyMap<string, number>;
+}
+
 export interface Query {
   readonly filter: Filter;
   readonly nearest: Nearest | undefined;
@@ -187,14 +228,20 @@ export interface Query {
   readonly limit: number;
   /** True if the hits need their scores although the order does not. */
   readonly needsScores: boolean;
+  /** Default: BM25STD. */
+  readonly scorer?: Scorer | undefined;
+  /** Default: those of the permitted documents in this index. */
+  readonly statistics?: Statistics | undefined;
 }
 
 /** Without an order, a query has no `nearest`, and its page has all results. */
 export type Scan = Omit<Query, "order"> & { readonly order: Order | { readonly by: "none" } };
 
+export const hasScores = ({ limit, needsScores, order }: Scan): boolean =>
+  limit > 0 && (needsScores || order.by === "score");
+
 export interface Hit {
   readonly key: string;
-  /** BM25. */
   readonly score: number;
   /** Defined if the query has `nearest` or a `within` filter that the document matches. */
   readonly distance: number | undefined;

@@ -8,6 +8,8 @@ import {
   type FieldMask,
   type Filter,
   type Scan,
+  SCORERS,
+  type Statistics,
   type TermPattern,
   type Visibility,
 } from "./model.ts";
@@ -15,11 +17,15 @@ import {
 /** More than an index can have documents. The sum of two such counts fits in a u32. */
 const MAX_COUNT = 2 ** 30;
 
+/** `isInOrder`, in the word of a node's kind. */
+const IN_ORDER = 1 << 16;
+
 const ORDERS = {
   score: abi.ORDER_BY_SCORE,
   distance: abi.ORDER_BY_DISTANCE,
   field: abi.ORDER_BY_FIELD,
   none: abi.ORDER_NONE,
+  terms: abi.ORDER_TERMS,
 };
 const PATTERNS = {
   exact: abi.PATTERN_EXACT,
@@ -33,15 +39,25 @@ type Leaf = Extract<Filter, { kind: "term" | "tag" }>;
 
 const count = (value: number): number => Math.min(value, MAX_COUNT);
 
+/** With the order `terms`, the hits are the filter's terms: see ORDER_TERMS. */
+export type EngineQuery = Omit<Scan, "order"> & { readonly order: Scan["order"] | { readonly by: "terms" } };
+
+/** What the index adds to a query. */
+export interface QueryContext {
+  readonly permitted: Corpus;
+  readonly hiddenSlots: Uint8Array | undefined;
+}
+
+/** @param idOf returns the id of a key's document, or a negative number */
 export function encodeQuery(
   input: Input,
   layouts: readonly FieldLayout[],
-  query: Scan,
+  query: EngineQuery,
   { slots, keyPatterns }: Visibility,
-  permitted: Corpus,
-  hiddenSlots: Uint8Array | undefined,
+  { permitted, hiddenSlots }: QueryContext,
+  idOf: (key: string) => number,
 ): void {
-  const { order, nearest } = query;
+  const { order, nearest, statistics } = query;
   input.u32(ORDERS[order.by]);
   input.u32(order.by === "field" ? order.field : 0);
   input.u32(Number("isDescending" in order && order.isDescending));
@@ -53,8 +69,9 @@ export function encodeQuery(
   input.u32(count(nearest?.efRuntime ?? 0));
   const offsets = input.skip(20);
   input.u32(permitted.documents);
-  input.skip(4);
+  input.u32(SCORERS[query.scorer ?? "BM25STD"]);
   input.f64(permitted.length);
+  const statisticsAt = input.skip(8);
   input.setU32(offsets, nearest === undefined ? 0 : input.length);
   if (nearest !== undefined) input.vector(nearest.vector, dimensionsOf(layouts[nearest.field]));
   input.setU32(offsets + 4, slots === undefined ? 0 : input.length);
@@ -64,7 +81,23 @@ export function encodeQuery(
   input.setU32(offsets + 12, hiddenSlots === undefined ? 0 : input.length);
   if (hiddenSlots !== undefined) input.bytes(hiddenSlots);
   input.setU32(offsets + 16, input.length);
-  new FilterWriter(input, layouts).write(query.filter);
+  new FilterWriter(input, layouts, idOf).write(query.filter);
+  input.setU32(statisticsAt, statistics === undefined ? 0 : input.length);
+  if (statistics !== undefined) writeStatistics(input, statistics);
+}
+
+function writeStatistics(input: Input, { documents, length, terms }: Statistics): void {
+  const start = input.length;
+  input.f64(length);
+  input.u32(count(documents));
+  input.u32(terms.size);
+  const offsets = input.skip(4 * terms.size);
+  for (const [i, term] of [...terms.keys()].toSorted().entries()) {
+    input.setU32(offsets + 4 * i, input.length - start);
+    input.u32(count(terms.get(term)!));
+    input.u32(term.length);
+    input.paddedText(term);
+  }
 }
 
 const dimensionsOf = (layout: FieldLayout | undefined): number | undefined =>
@@ -82,6 +115,7 @@ class FilterWriter {
   constructor(
     private readonly input: Input,
     private readonly layouts: readonly FieldLayout[],
+    private readonly idOf: (key: string) => number,
   ) {}
 
   write(filter: Filter): void {
@@ -114,8 +148,12 @@ class FilterWriter {
           input.f32(filter.distance);
           input.vector(filter.vector, dimensionsOf(this.layouts[filter.field]));
         });
+      case "keys": {
+        const ids = Uint32Array.from(filter.keys.map(this.idOf).filter((id) => id >= 0));
+        return this.#node(abi.FILTER_DOCUMENTS, 0, () => input.bytes(ids.toSorted()));
+      }
       case "and":
-        return this.#intersection(filter.children);
+        return this.#intersection(filter);
       case "or":
         return this.#union(filter.children);
       case "not":
@@ -139,13 +177,13 @@ class FilterWriter {
     this.#node(kind, 0, () => children.forEach((child) => this.write(child)));
   }
 
-  #intersection(children: readonly Filter[]): void {
+  #intersection({ children, slop = Infinity, isInOrder = false }: Extract<Filter, { kind: "and" }>): void {
     if (children.length <= 1) return this.write(children[0] ?? { kind: "all" });
     // The engine tests the children in order, and a distance costs most.
     const cost = (child: Filter): number => Number(child.kind === "within");
-    this.#parent(
-      abi.FILTER_AND,
-      children.toSorted((a, b) => cost(a) - cost(b)),
+    const kind = abi.FILTER_AND | (isInOrder ? IN_ORDER : 0);
+    this.#node(kind, isInOrder || slop < Infinity ? count(slop) + 1 : 0, () =>
+      children.toSorted((a, b) => cost(a) - cost(b)).forEach((child) => this.write(child)),
     );
   }
 

@@ -11,6 +11,8 @@ const MIN_STEMMED_BYTES = 4;
 const MIN_PHONETIC_BYTES = 3;
 /** The share of a field's weight with which a stem counts. */
 const STEM_FACTOR = 0.2;
+/** The words that a slop counts between two values of a JSON array, as in RediSearch. The most words still fit in WORD_BITS. */
+const VALUE_GAP = 100;
 /** The engine stores a length in 32 bits. */
 const MAX_LENGTH = 2 ** 32 - 1;
 
@@ -102,9 +104,10 @@ export class TermCollector {
       }
     };
     for (const text of texts) {
+      const start = position;
       if (text === "" && field.indexesEmpty) addWord(text);
       else forEachSpelling(text, addWord);
-      position++; // No phrase spans two values.
+      if (position > start) position += VALUE_GAP;
     }
   }
 

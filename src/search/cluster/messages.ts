@@ -2,11 +2,13 @@
 // is an array of words. All texts are byte strings.
 import type { CatalogResponse, Comparison, Failure } from "../../catalog/messages.ts";
 import type { NodeId, SlotBitmap } from "../../cluster/bus/message.ts";
+import type { Statistics } from "../../engine/search/model.ts";
 import { byteText } from "../../resp/byte-text.ts";
 import type { Version } from "../../catalog/catalog.ts";
 import type { CatalogEntry } from "../catalog.ts";
 import type { IndexDefinition } from "../definition/model.ts";
 import { decodeEntry, encodeEntry } from "../stored.ts";
+import { STATISTICS } from "./statistics.ts";
 import { MALFORMED, WordReader } from "./words.ts";
 
 /**
@@ -33,6 +35,11 @@ export interface Question {
   readonly version: Version;
   /** The arguments of the command after the name. */
   readonly words: readonly string[];
+  /**
+   * The statistics for the scores, or `measure` to get the shard's part of them instead of results. Release 0.4.0
+   * takes either for a malformed request. Without them, a shard uses its own.
+   */
+  readonly statistics?: Statistics | "measure" | undefined;
 }
 
 export const isRead = ({ operation }: Question): boolean =>
@@ -98,8 +105,17 @@ export const requestWords = ({ from, to, request }: Envelope): string[] => [
 function argumentsOf(request: Request): readonly string[] {
   switch (request.type) {
     case "query": {
-      const { operation, user, name, version, slots, words } = request;
-      return [operation, user, name, String(version.counter), version.origin, byteText(slots), ...words];
+      const { operation, user, name, version, slots, words, statistics } = request;
+      return [
+        ...statisticsWords(statistics),
+        operation,
+        user,
+        name,
+        String(version.counter),
+        version.origin,
+        byteText(slots),
+        ...words,
+      ];
     }
     case "read":
     case "prepare":
@@ -117,6 +133,11 @@ function argumentsOf(request: Request): readonly string[] {
     default:
       return request satisfies never;
   }
+}
+
+function statisticsWords(statistics: Question["statistics"]): string[] {
+  if (statistics === undefined) return [];
+  return statistics === "measure" ? [statistics] : ["statistics", ...STATISTICS.write(statistics)];
 }
 
 /** Throws a ReplyError. */
@@ -139,9 +160,10 @@ function readRequest(words: WordReader): Request {
   ]);
   switch (type) {
     case "query": {
+      const statistics = words.accept("statistics") ? STATISTICS.read(words) : words.accept("measure");
       const [operation, user, name] = [words.oneOf(OPERATIONS), words.text(), words.text()];
       const version = { counter: words.number(), origin: words.text() };
-      return { type, operation, user, name, version, slots: words.slots(), words: words.rest() };
+      return { type, operation, user, name, version, statistics, slots: words.slots(), words: words.rest() };
     }
     case "read":
     case "prepare":

@@ -27,6 +27,11 @@ export class WordReader {
     return word;
   }
 
+  /** Consumes the next word only if it is this one. */
+  accept<const Word extends string>(word: Word): Word | undefined {
+    return this.words[this.#at] === word ? this.oneOf([word]) : undefined;
+  }
+
   number(): number {
     return numberOf(this.text());
   }

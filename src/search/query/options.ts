@@ -1,4 +1,5 @@
 // Parses the arguments of FT.SEARCH that follow the query string.
+import { type Point, type Scorer, SCORERS } from "../../engine/search/model.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import { findLanguage, type Language } from "../analysis/languages.ts";
 import { parseDecimal } from "../analysis/numbers.ts";
@@ -17,6 +18,12 @@ export interface SearchOptions extends MarkupClauses {
   returned?: readonly ReturnedField[];
   parameters?: ReadonlyMap<string, string>;
   inFields?: readonly string[];
+  inKeys?: readonly string[];
+  /** FILTER and GEOFILTER. */
+  readonly ranges: { name: string; min: string; max: string }[];
+  readonly circles: { name: string; center: Point; radius: number; unit: string }[];
+  slop?: number;
+  scorer?: Scorer;
   timeoutMs?: number;
   /** Selects the stemmer for the words of the query. Default: the language of the index. */
   language?: Language;
@@ -24,20 +31,23 @@ export interface SearchOptions extends MarkupClauses {
 }
 
 /** WITHCOUNT and WITHOUTCOUNT are performance hints: the total is always exact. */
-const FLAGS = ["NOCONTENT", "WITHSCORES", "VERBATIM", "NOSTOPWORDS", "WITHCOUNT", "WITHOUTCOUNT"] as const;
+const FLAGS = [
+  "NOCONTENT",
+  "WITHSCORES",
+  "VERBATIM",
+  "NOSTOPWORDS",
+  "INORDER",
+  "WITHCOUNT",
+  "WITHOUTCOUNT",
+] as const;
 
 const UNSUPPORTED = [
   "ADDSCORES",
   "BM25STD_TANH_FACTOR",
   "EXPANDER",
   "EXPLAINSCORE",
-  "FILTER",
   "FORMAT",
-  "GEOFILTER",
-  "INKEYS",
-  "INORDER",
   "PAYLOAD",
-  "SLOP",
   "WITHCURSOR",
   "WITHPAYLOADS",
   "WITHSORTKEYS",
@@ -53,6 +63,10 @@ const READERS: Readonly<Record<string, (cursor: Cursor, options: SearchOptions) 
   DIALECT: readDialect,
   TIMEOUT: readTimeout,
   INFIELDS: readInFields,
+  INKEYS: (cursor, options) => void (options.inKeys = cursor.list("INKEYS")),
+  FILTER: readFilter,
+  GEOFILTER: readGeoFilter,
+  SLOP: (cursor, options) => void (options.slop = slopOf(cursor.integer("SLOP", -1))),
   LANGUAGE: readLanguage,
   SCORER: readScorer,
 };
@@ -60,7 +74,14 @@ const READER_NAMES = Object.keys(READERS);
 
 /** `words` starts with the query string, which this function skips. */
 export function parseOptions(words: readonly string[]): SearchOptions {
-  const options: SearchOptions = { dialect: 1, offset: 0, limit: 10, flags: new Set() };
+  const options: SearchOptions = {
+    dialect: 1,
+    offset: 0,
+    limit: 10,
+    ranges: [],
+    circles: [],
+    flags: new Set(),
+  };
   if (words.length > MAX_ARGUMENTS) throw overLimit(MAX_ARGUMENTS, "arguments");
   const cursor = new Cursor(words);
   cursor.word("the query");
@@ -126,6 +147,21 @@ function readInFields(cursor: Cursor, options: SearchOptions): void {
   options.inFields = names.map(checkedName);
 }
 
+function readFilter(cursor: Cursor, options: SearchOptions): void {
+  const read = (): string => readWord(cursor, "FILTER requires 3 arguments");
+  options.ranges.push({ name: checkedName(read()), min: read(), max: read() });
+}
+
+function readGeoFilter(cursor: Cursor, options: SearchOptions): void {
+  const name = checkedName(cursor.word("GEOFILTER"));
+  const read = (subject: string): number => cursor.number(subject, -Infinity, Infinity);
+  const center = { longitude: read("<lon>"), latitude: read("<lat>") };
+  options.circles.push({ name, center, radius: read("<radius>"), unit: cursor.word("GEOFILTER") });
+}
+
+/** -1 means no limit. */
+export const slopOf = (value: number): number => (value < 0 ? Infinity : value);
+
 /** Of several fields with one label, the first is returned. */
 function readReturn(cursor: Cursor, options: SearchOptions): void {
   const list = new Cursor(cursor.list("RETURN").map(checkedName));
@@ -182,7 +218,8 @@ function readLanguage(cursor: Cursor, options: SearchOptions): void {
   options.language = language;
 }
 
-function readScorer(cursor: Cursor): void {
-  const name = cursor.word("SCORER");
-  if (!isKeyword(name, "BM25STD")) throw unsupported(`SCORER ${name}`);
+function readScorer(cursor: Cursor, options: SearchOptions): void {
+  const scorer = cursor.accept(...(Object.keys(SCORERS) as Scorer[]));
+  if (scorer === undefined) throw unsupported(`SCORER ${cursor.word("SCORER")}`);
+  options.scorer = scorer;
 }

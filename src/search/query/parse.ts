@@ -8,9 +8,10 @@ import { resolveMarkup } from "./markup.ts";
 import { parseOptions } from "./options.ts";
 import type { SearchRequest } from "./request.ts";
 import { Bindings } from "./resolve/bindings.ts";
-import { NOTHING } from "./resolve/combine.ts";
+import { combine, NOTHING } from "./resolve/combine.ts";
 import { maskOf } from "./resolve/fields.ts";
 import { FilterBuilder } from "./resolve/filter.ts";
+import { restrictionsOf, withProximity } from "./resolve/restrictions.ts";
 import { resolveKnn } from "./resolve/vectors.ts";
 import { parseQuery } from "./syntax/parser.ts";
 
@@ -24,16 +25,21 @@ export function parseSearch(definition: IndexDefinition, words: readonly string[
   const builder = new FilterBuilder(bindings);
   const scope = { fields: defaultFields(bindings), isNamed: false, weight: 1 };
   const filter = tree.expression && builder.build(tree.expression, scope);
-  const knn = tree.knn && resolveKnn(bindings, tree.knn, filter !== undefined && filter.kind !== "all");
+  // Neighbours without a filter score 0, also with restrictions.
+  const isUnfiltered = tree.knn !== undefined && (filter === undefined || filter.kind === "all");
+  const conditions = isUnfiltered ? [] : [withProximity(filter ?? NOTHING, options)];
+  conditions.push(...restrictionsOf(bindings));
+  const knn = tree.knn && resolveKnn(bindings, tree.knn, conditions.length > 0);
   const distanceName = chooseDistanceName(bindings, knn?.distanceName, builder.rangeNames);
   const showsScores = flags.has("WITHSCORES");
   return {
-    filter: filter ?? (knn ? { kind: "all" } : NOTHING),
+    filter: conditions.length === 0 ? { kind: "all" } : combine("and", conditions),
     nearest: knn?.nearest,
     order: chooseOrder(bindings, distanceName, knn !== undefined && !showsScores),
     offset,
     limit,
     needsScores: showsScores,
+    scorer: options.scorer,
     dialect,
     content: flags.has("NOCONTENT") || returned?.length === 0 ? "none" : (returned ?? "all"),
     markup: resolveMarkup(definition, options),

@@ -1,5 +1,4 @@
 // Merges the results of shards with disjoint slots into what one node with all their documents would return.
-// Text scores are the exception: each shard computes them from the term statistics of its own documents.
 import type { Order, Query } from "../../engine/search/model.ts";
 import type { Results } from "./model.ts";
 import { compareHits } from "./order.ts";

@@ -6,7 +6,7 @@
 //
 // The coordinator uses a result only if no other master held one of its covered slots.
 import type { SlotBitmap } from "../../cluster/bus/message.ts";
-import { bitmapOf, emptyBitmap, isEmptyBitmap } from "../../cluster/bus/slot-bitmap.ts";
+import { bitmapOf, emptyBitmap, isEmptyBitmap, isSubset } from "../../cluster/bus/slot-bitmap.ts";
 import type { Keys } from "../../engine/keys.ts";
 import { monotonicMs } from "../../io/clock.ts";
 import type { Outcome } from "../../search/cluster/coverage.ts";
@@ -52,6 +52,11 @@ export class SlotReport {
       cause,
       result,
     });
+  }
+
+  /** True if database 0 certainly has no key in another slot, not even an old copy. */
+  hasKeysOnlyIn(slots: SlotBitmap): boolean {
+    return isSubset(this.#heldSlots(), slots) && this.#foreignSlots?.length === 0;
   }
 
   #heldSlots(): SlotBitmap {

@@ -3,7 +3,7 @@ import type { SlotBitmap } from "../../cluster/bus/message.ts";
 import { fullBitmap } from "../../cluster/bus/slot-bitmap.ts";
 import type { Config } from "../../config/config.ts";
 import type { Keys } from "../../engine/keys.ts";
-import type { Visibility } from "../../engine/search/model.ts";
+import type { Filter, Statistics, Visibility } from "../../engine/search/model.ts";
 import { monotonicMs } from "../../io/clock.ts";
 import type { ReplyError } from "../../resp/errors.ts";
 import type { IndexStats } from "../../search/definition/stats.ts";
@@ -176,6 +176,21 @@ export class Indexes {
       if (request !== undefined)
         counters.dialectUses[request.dialect - 1] = (counters.dialectUses[request.dialect - 1] ?? 0) + 1;
       return use({ definition, entries, reader });
+    });
+  }
+
+  /** Measures what the scores of a request need. It does not count as a use. Throws like `search`. */
+  statistics(
+    name: string,
+    request: Pick<SearchRequest, "timeoutMs">,
+    filter: Filter,
+    visibility: Visibility,
+  ): Statistics {
+    return this.parts.frame.run(() => {
+      const index = this.#current(name);
+      if (index.entries === undefined || !index.isReady(visibility.slots))
+        throw this.#notReady(index, visibility);
+      return index.entries.statistics(filter, visibility, deadline(this.timeLimitMs(request, visibility)));
     });
   }
 

@@ -54,6 +54,7 @@ function show(filter: Filter): string {
   switch (filter.kind) {
     case "all":
     case "none":
+    case "keys":
       return filter.kind;
     case "and":
     case "or":

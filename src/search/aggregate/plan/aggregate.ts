@@ -9,8 +9,7 @@ import { resolvePipeline } from "./pipeline.ts";
 
 const DEFAULT_CURSOR: CursorOptions = { count: 1000, maxIdleMs: 300_000 };
 
-const UNSUPPORTED =
-  `BM25STD_TANH_FACTOR EXPANDER EXPLAINSCORE FORMAT HIGHLIGHT INKEYS INORDER NOCONTENT PAYLOAD RETURN SLOP
+const UNSUPPORTED = `BM25STD_TANH_FACTOR EXPANDER EXPLAINSCORE FORMAT HIGHLIGHT NOCONTENT PAYLOAD RETURN
   SUMMARIZE WITHPAYLOADS WITHSCHEMA WITHSCORES WITHSORTKEYS`.split(/\s+/);
 
 /** `words` starts with the query string. Throws a ReplyError for every request that cannot run. */
@@ -29,7 +28,7 @@ export function parseAggregate(definition: IndexDefinition, words: readonly stri
   }
   // redis-py names a scorer in every request. Without ADDSCORES, it has no effect.
   if (needsScores) reader.queryWords.push(...scorerWords);
-  const { filter, nearest, distanceName, dialect, timeoutMs } = parseSearch(definition, [
+  const { filter, nearest, scorer, distanceName, dialect, timeoutMs } = parseSearch(definition, [
     text,
     ...reader.queryWords,
   ]);
@@ -39,7 +38,7 @@ export function parseAggregate(definition: IndexDefinition, words: readonly stri
     nearest === undefined ? ({ by: "none" } as const) : ({ by: "distance", isDescending: false } as const);
   return {
     ...resolvePipeline(definition, { shown, hidden: [] }, reader.clauses),
-    queries: [{ filter, nearest, order, offset: 0, limit: Infinity, needsScores }],
+    queries: [{ filter, nearest, order, offset: 0, limit: Infinity, needsScores, scorer }],
     select: nearest && ((rows) => bestRows(rows, DISTANCE, false, nearest.count)),
     cursor: cursorOptions,
     dialect,

@@ -30,13 +30,16 @@ export type Clause =
 const QUERY_OPTIONS = {
   VERBATIM: 0,
   NOSTOPWORDS: 0,
+  INORDER: 0,
   WITHCOUNT: 0,
   WITHOUTCOUNT: 0,
   DIALECT: 1,
   LANGUAGE: 1,
   SCORER: 1,
+  SLOP: 1,
   TIMEOUT: 1,
   INFIELDS: "list",
+  INKEYS: "list",
   PARAMS: "list",
 } as const;
 

@@ -2,13 +2,16 @@
 import { lowerAscii } from "../../../resp/ascii.ts";
 import { ReplyError } from "../../../resp/errors.ts";
 import { parseNumeric } from "../../analysis/numbers.ts";
-import { echo, unsupported } from "../errors.ts";
+import { echo } from "../errors.ts";
+import { slopOf } from "../options.ts";
 import type { Attribute } from "../syntax/tree.ts";
 import type { Bindings } from "./bindings.ts";
 
 export interface Attributes {
   weight: number;
   isPhonetic?: boolean;
+  slop?: number;
+  isInOrder?: boolean;
   distanceName?: string;
   /** The attributes that are also options of a KNN clause. */
   readonly vectorOptions: Attribute[];
@@ -28,13 +31,15 @@ export function readAttributes(
     const invalid = (): ReplyError =>
       new ReplyError(`Invalid value (${echo(value)}) for \`${echo(attribute.name)}\``);
     if (value === "") throw invalid();
-    if (name === "slop" || name === "inorder") throw unsupported(`the attribute $${name}`);
     if (name === "weight") {
       attributes.weight = parseNumeric(value);
       if (!(attributes.weight >= 0 && attributes.weight < Infinity)) throw invalid();
-    } else if (name === "phonetic") {
+    } else if (name === "slop") {
+      if (!/^(?:-1|\d+)$/.test(value)) throw invalid();
+      attributes.slop = slopOf(Number(value));
+    } else if (name === "phonetic" || name === "inorder") {
       if (!/^(?:true|false|1|0)$/i.test(value)) throw invalid();
-      attributes.isPhonetic = /^[t1]/i.test(value);
+      attributes[name === "phonetic" ? "isPhonetic" : "isInOrder"] = /^[t1]/i.test(value);
     } else if (isForVector && name === "yield_distance_as") {
       attributes.distanceName = value;
     } else if (isForVector && VECTOR_OPTIONS.has(name)) {

@@ -61,7 +61,14 @@ export class FilterBuilder {
     const attributes = readAttributes(this.#bindings, expression.attributes, child.kind === "vectorRange");
     if (child.kind === "vectorRange") return this.#vectorRange(child, attributes);
     const weight = Math.min(scope.weight * attributes.weight, MAX_WEIGHT);
-    return this.build(child, { ...scope, weight, isPhonetic: attributes.isPhonetic ?? scope.isPhonetic });
+    const filter = this.build(child, {
+      ...scope,
+      weight,
+      isPhonetic: attributes.isPhonetic ?? scope.isPhonetic,
+    });
+    if (filter?.kind !== "and") return filter;
+    const { slop = filter.slop, isInOrder = filter.isInOrder } = attributes;
+    return { ...filter, slop, isInOrder };
   }
 
   #vectorRange(

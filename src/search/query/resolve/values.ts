@@ -1,5 +1,5 @@
 // Turns the conditions on TAG, NUMERIC and GEO fields into filters.
-import { ALL_FIELDS, type Filter, type TermPattern } from "../../../engine/search/model.ts";
+import { ALL_FIELDS, type Filter, type Point, type TermPattern } from "../../../engine/search/model.ts";
 import { lowerAscii } from "../../../resp/ascii.ts";
 import { ReplyError } from "../../../resp/errors.ts";
 import { isOnMap, parseNumeric } from "../../analysis/numbers.ts";
@@ -112,14 +112,27 @@ function radiusFilter(bindings: Bindings, condition: Condition<"radius">): Filte
     longitude: bindings.number(condition.longitude),
     latitude: bindings.number(condition.latitude),
   };
-  const radius = bindings.number(condition.radius);
-  const unit = METERS_PER_UNIT.get(lowerAscii(bindings.text(condition.unit)));
+  return circleFilter(
+    field?.position,
+    center,
+    bindings.number(condition.radius),
+    bindings.text(condition.unit),
+  );
+}
+
+export function circleFilter(
+  field: number | undefined,
+  center: Point,
+  radius: number,
+  unitName: string,
+): Filter {
+  const unit = METERS_PER_UNIT.get(lowerAscii(unitName));
   if (unit === undefined) throw new ReplyError("Invalid GeoFilter unit");
   if (Math.abs(center.longitude) > 180 || Math.abs(center.latitude) > 90) {
     throw new ReplyError("Invalid GeoFilter lat/lon");
   }
   if (radius <= 0) throw new ReplyError("Invalid GeoFilter radius");
-  return field && isOnMap(center)
-    ? { kind: "radius", field: field.position, center, meters: radius * unit }
+  return field !== undefined && isOnMap(center)
+    ? { kind: "radius", field, center, meters: radius * unit }
     : NOTHING;
 }

@@ -2,6 +2,7 @@
 import type { User, Users } from "../../../acl/users.ts";
 import { isMaster } from "../../../cluster/node.ts";
 import type { ClusterState } from "../../../cluster/state.ts";
+import type { Scan } from "../../../engine/search/model.ts";
 import { monotonicMs, nowMs } from "../../../io/clock.ts";
 import { randomHex } from "../../../io/random.ts";
 import { ReplyError } from "../../../resp/errors.ts";
@@ -12,6 +13,7 @@ import type { Answer } from "../../../search/cluster/coverage.ts";
 import type { Question } from "../../../search/cluster/messages.ts";
 import { tombstoneOf } from "../../../catalog/reconciliation.ts";
 import { countShardsWithSlots } from "../../../search/cluster/shard-slots.ts";
+import { STATISTICS, statisticsFor, sumStatistics } from "../../../search/cluster/statistics.ts";
 import { TABLE } from "../../../search/cluster/tables.ts";
 import { NOTHING, RESULTS, STATS, TAGS } from "../../../search/cluster/words.ts";
 import { writeInfo } from "../../../search/definition/info.ts";
@@ -49,7 +51,7 @@ interface CoordinatorParts {
   readonly users: Users;
 }
 
-type Plan<Value> = Omit<Inquiry<Value>, "entry" | "superseded">;
+type Plan<Value> = Omit<Inquiry<Value>, "entry" | "superseded"> & { readonly queries?: readonly Scan[] };
 
 export class Coordinator {
   constructor(private readonly parts: CoordinatorParts) {}
@@ -61,6 +63,7 @@ export class Coordinator {
       const request = parseSearch(definition, words);
       return {
         question: { operation: "search", user: nameOf(this.parts.users, user), words },
+        queries: [request],
         codec: RESULTS,
         timeoutMs: timeoutFor(this.parts.indexes.timeLimitMs(request)),
         done: (answers) => {
@@ -88,6 +91,7 @@ export class Coordinator {
       const request = aggregations.parse(user, kind, definition, words);
       return {
         question: { operation: kind, user: nameOf(this.parts.users, user), words },
+        queries: request.plan.queries,
         codec: TABLE,
         timeoutMs: timeoutFor(indexes.timeLimitMs(request.plan, request.visibility)),
         done: (answers) => {
@@ -135,11 +139,8 @@ export class Coordinator {
     const { catalog, state } = this.parts;
     const gather = (entry: CatalogEntry | undefined): void => {
       if (entry?.definition === undefined) throw this.#absenceError(entry, noSuchIndex(name));
-      new Gathering(this.parts, operation, {
-        ...plan(entry.definition),
-        entry,
-        superseded: gather,
-      }).beginRound();
+      const { queries = [], ...inquiry } = plan(entry.definition);
+      this.#ask(operation, { ...inquiry, entry, superseded: gather }, statisticsFor(queries));
     };
     const known = catalog.get(name);
     try {
@@ -149,6 +150,18 @@ export class Coordinator {
       if (!(error instanceof ReplyError) || isMaster(state.myself)) throw error;
     }
     askQuorum(this.parts, operation, { type: "read", name }, gather);
+  }
+
+  /** Gathers the statistics first if they must be measured. While a master cannot use them, every shard uses its own. */
+  #ask<Value>(operation: Operation, inquiry: Inquiry<Value>, statistics: Question["statistics"]): void {
+    const unknown = statistics && (() => this.#ask(operation, inquiry, undefined));
+    const common = { ...inquiry, question: { ...inquiry.question, statistics }, unknown };
+    if (statistics !== "measure") return new Gathering(this.parts, operation, common).beginRound();
+    new Gathering(this.parts, operation, {
+      ...common,
+      codec: STATISTICS,
+      done: (answers) => this.#ask(operation, inquiry, sumStatistics(answers.map(({ value }) => value))),
+    }).beginRound();
   }
 
   /** @param parse returns the definition, or throws a ReplyError */

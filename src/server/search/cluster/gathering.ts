@@ -10,7 +10,13 @@ import { entriesOf, type Question, type Response } from "../../../search/cluster
 import { newestOf } from "../../../catalog/reconciliation.ts";
 import { activeMasters } from "../../../search/cluster/shard-slots.ts";
 import type { Codec } from "../../../search/cluster/words.ts";
-import { isUnknownOperation, OLDER_RELEASE, type SearchPeers, throwIfFinal } from "./peers.ts";
+import {
+  isUnknownOperation,
+  isUnknownOption,
+  OLDER_RELEASE,
+  type SearchPeers,
+  throwIfFinal,
+} from "./peers.ts";
 import { labelOf } from "../../catalogs/peers.ts";
 import { holdsNothing, outcomeOfAnswer } from "../../catalogs/slot-report.ts";
 import type { Operation } from "./operation.ts";
@@ -24,6 +30,8 @@ export interface Inquiry<Value> {
   done(answers: readonly Answer<Value>[]): void;
   /** Called instead of `done` if a master has a newer definition, or a tombstone. */
   superseded(entry: CatalogEntry): void;
+  /** Called instead of `done` if a master's release does not know the question. Default: the operation fails. */
+  readonly unknown?: (() => void) | undefined;
 }
 
 interface GatheringParts {
@@ -68,6 +76,8 @@ export class Gathering<Value> {
     const { retries } = this.operation;
     const newest = newestOf(responses.flatMap(entriesOf).filter(({ name }) => name === entry.name));
     if (newest !== undefined && supersedes(newest, entry)) return this.inquiry.superseded(newest);
+    if (this.inquiry.unknown !== undefined && responses.some(isUnknownOperation))
+      return this.inquiry.unknown();
 
     const coverage = this.#coverage;
     const answerCount = coverage.answers.length;
@@ -104,7 +114,7 @@ export class Gathering<Value> {
   }
 
   #outcomeOf(node: ClusterNode, received: Response, receivedAtMs: number): Outcome<Value> {
-    const response = isUnknownOperation(received) ? OLDER_RELEASE : received;
+    const response = isUnknownOperation(received) || isUnknownOption(received) ? OLDER_RELEASE : received;
     throwIfFinal(node, response);
     switch (response.type) {
       case "answer":

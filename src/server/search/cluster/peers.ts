@@ -38,6 +38,10 @@ export const OLDER_RELEASE: Failure = {
 export const isUnknownOperation = (response: Response): boolean =>
   response.type === "unavailable" && response.text.endsWith(MALFORMED.message);
 
+/** The coordinator has parsed the same words, so a shard that refuses a feature is older. */
+export const isUnknownOption = (response: Response): boolean =>
+  response.type === "failed" && /^ERR .* is not supported in FT\.[A-Z]+$/.test(response.text);
+
 /** A deletion blocks its connection until it has ended, which would delay every search. */
 export const isDeletion = (request: Request): boolean =>
   request.type === "query" && request.operation === "delete";

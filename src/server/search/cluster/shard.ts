@@ -11,6 +11,7 @@ import { isSameVersion } from "../../../catalog/catalog.ts";
 import { unavailable } from "../../../catalog/messages.ts";
 import { isRead, type QueryRequest, type Request, type Response } from "../../../search/cluster/messages.ts";
 import { type CoveredSlots, coveredSlots, without } from "../../../search/cluster/shard-slots.ts";
+import { measuredFilter, STATISTICS } from "../../../search/cluster/statistics.ts";
 import { CHUNK, TABLE } from "../../../search/cluster/tables.ts";
 import { RESULTS, STATS, TAGS } from "../../../search/cluster/words.ts";
 import { parseCursorRequest } from "../../../search/aggregate/plan/cursor.ts";
@@ -139,11 +140,21 @@ export class LocalShard {
       const field = tagFieldOf(definition, request.words[0]);
       return this.#answer(covered, TAGS.write(indexes.tags(name, field, visibility)));
     }
-    if (operation !== "search") {
-      const plan = parsePlan(operation, definition, request.words);
+    const { statistics, words } = request;
+    const parsed =
+      operation === "search" ? parseSearch(definition, words) : parsePlan(operation, definition, words);
+    if (statistics === "measure") {
+      const filter = measuredFilter("queries" in parsed ? parsed.queries : [parsed]);
+      // The figures of the whole index need no scan.
+      const isWhole = unready === undefined && this.#report.hasKeysOnlyIn(covered.slots);
+      const measured = isWhole ? { slots: undefined, keyPatterns } : visibility;
+      return this.#answer(covered, STATISTICS.write(indexes.statistics(name, parsed, filter, measured)));
+    }
+    if ("queries" in parsed) {
+      const plan = { ...parsed, queries: parsed.queries.map((query) => ({ ...query, statistics })) };
       return this.#answer(covered, TABLE.write(this.parts.aggregations.part(name, plan, visibility)));
     }
-    const query = shardQuery(parseSearch(definition, request.words));
+    const query = shardQuery({ ...parsed, statistics });
     return this.#answer(covered, RESULTS.write(indexes.search(name, query, visibility)));
   }
 

@@ -93,6 +93,8 @@ function matches(schema: Schema, condition: Condition, document: Document): bool
       return inText(condition.fields, (words) =>
         ` ${words.join(" ")} `.includes(` ${condition.words.join(" ").toLowerCase()} `),
       );
+    case "near":
+      return isNear(condition, allWords(schema, document));
     case "tags":
       return valuesOf<string>(condition.field).some((tag) =>
         condition.patterns.some((pattern) => fits(pattern, tag, condition.field)),
@@ -131,6 +133,33 @@ function matches(schema: Schema, condition: Condition, document: Document): bool
     default:
       return condition satisfies never;
   }
+}
+
+/** Returns the words of all TEXT fields in a row. 100 empty words follow each value but a field's last. */
+function allWords({ fields }: Schema, { values, originals }: Document): string[] {
+  const isIndexedEmpty = (field: Field, index: number): boolean =>
+    field.flags.includes("INDEXEMPTY") &&
+    [originals.get(field)].flat().filter((text) => text !== null)[index] === "";
+  return fields
+    .filter(({ type, flags }) => type === "TEXT" && !flags.includes("NOINDEX"))
+    .flatMap((field) =>
+      (values.get(field) as string[][])
+        .map((words, i) => (words.length === 0 && isIndexedEmpty(field, i) ? [""] : words))
+        .filter((words) => words.length > 0)
+        .flatMap((words, i) =>
+          Array<string>(i === 0 ? 0 : 100)
+            .fill("")
+            .concat(words),
+        ),
+    );
+}
+
+function isNear({ words, slop, isInOrder }: Condition & { kind: "near" }, text: readonly string[]): boolean {
+  return text.some((_, start) => {
+    const window = text.slice(start, start + words.length + slop);
+    let next = 0;
+    return words.every((word) => (next = window.indexOf(word.toLowerCase(), isInOrder ? next : 0) + 1) > 0);
+  });
 }
 
 /** A word without a field finds its stem even in a NOSTEM field. */

@@ -71,6 +71,10 @@ export class Printer {
         return inFields(condition.fields, this.#term(condition.pattern));
       case "phrase":
         return inFields(condition.fields, `"${condition.words.join(" ")}"`);
+      case "near": {
+        const words = condition.words.map((word) => `("${word}")`).join(" ");
+        return `(${words})=>{$slop: ${condition.slop}; $inorder: ${condition.isInOrder}}`;
+      }
       case "tags":
         return `@${condition.field.name}:{${condition.patterns.map((tag) => this.#tag(tag)).join(" | ")}}`;
       case "missing":

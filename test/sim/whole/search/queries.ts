@@ -22,6 +22,13 @@ export type Condition =
       readonly fields: readonly Field[] | undefined;
       readonly words: readonly string[];
     }
+  /** Words in any TEXT fields, with `$slop` and `$inorder`. */
+  | {
+      readonly kind: "near";
+      readonly words: readonly string[];
+      readonly slop: number;
+      readonly isInOrder: boolean;
+    }
   | { readonly kind: "tags"; readonly field: Field; readonly patterns: readonly Pattern[] }
   | { readonly kind: "missing" | "empty"; readonly field: Field }
   | { readonly kind: "range"; readonly field: Field; readonly min: Bound; readonly max: Bound }
@@ -156,6 +163,10 @@ export class Queries {
       return this.schema.stopWords?.includes(text.toLowerCase()) ? word() : text;
     };
     if (random.chance(0.2)) return { kind: "phrase", fields, words: [word(), word()] };
+    if (random.chance(0.25)) {
+      const words = Array.from({ length: random.between(2, 3) }, word);
+      return { kind: "near", words, slop: random.pick([0, 1, 3, 99, 110]), isInOrder: random.chance(0.5) };
+    }
     const pattern = random.weighted<Pattern>([
       [4, () => ({ match: "word", text: word() })],
       [3, () => this.#pattern(word())],

@@ -72,7 +72,7 @@ export function documentOf({ texts = [], values = {} }: Content): IndexedDocumen
       terms.set(word, occurrences);
       occurrences.fields |= 1 << field;
       occurrences.frequency += field === 1 ? 1.5 : 1;
-      occurrences.positions.push(positionOf(field, place));
+      occurrences.positions.push(positionOf(field, place + 1));
     }
   }
   const { tag, number, place, flat, graph } = values;

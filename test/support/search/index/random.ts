@@ -1,5 +1,12 @@
 // Random documents and queries over a small vocabulary, so that most queries have results.
-import type { Filter, Point, Query, TermPattern } from "../../../../src/engine/search/model.ts";
+import {
+  type Filter,
+  type Point,
+  type Query,
+  type Scorer,
+  SCORERS,
+  type TermPattern,
+} from "../../../../src/engine/search/model.ts";
 import { fromUnicode } from "../../../../src/resp/byte-text.ts";
 import type { Random } from "../../random.ts";
 import { ALL, type Content, FIELD, queryOf } from "./fixture.ts";
@@ -68,6 +75,7 @@ function leaf(random: Random): Filter {
     [2, () => ({ kind: "phrase", words: times(random.between(1, 3), alternatives), fields })],
     [4, () => ({ kind: "tag", field: FIELD.tag, pattern: pattern(random, tagText(random)) })],
     [3, () => rangeFilter(random)],
+    [1, () => ({ kind: "keys", keys: times(random.pick([0, 2, 200]), () => `k${random.below(300)}`) })],
     [
       3,
       () => ({ kind: "radius", field: FIELD.place, center: point(random), meters: 3e7 * random.unit() ** 4 }),
@@ -82,7 +90,24 @@ function rangeFilter(random: Random): Filter {
   return { kind: "range", field: FIELD.number, min, max, isMinExcluded, isMaxExcluded };
 }
 
+/** Most operands are frequent words, so that their positions decide. */
+function proximityFilter(random: Random, depth: number): Filter {
+  const operand = (): Filter => {
+    if (random.chance(0.25)) return filter(random, depth - 1);
+    const kind = random.pick(["exact", "prefix", "infix"] as const);
+    return {
+      kind: "term",
+      pattern: { kind, text: random.pick(LETTERS) },
+      fields: random.pick([-1, -1, -1, 1, 2]),
+      weight: 1,
+    };
+  };
+  const slop = random.pick([Infinity, 0, 0, 1, 2, 5]);
+  return { kind: "and", children: times(random.between(2, 4), operand), slop, isInOrder: random.chance(0.5) };
+}
+
 function filter(random: Random, depth: number): Filter {
+  if (depth > 0 && random.chance(0.25)) return proximityFilter(random, depth);
   if (depth === 0 || random.chance(0.3)) return leaf(random);
   const kind = random.pick(["and", "and", "or", "or", "not", "optional"] as const);
   if (kind === "not" || kind === "optional") return { kind, child: filter(random, depth - 1) };
@@ -101,6 +126,7 @@ export function randomQuery(random: Random): Query {
       { by: "field", field: random.pick([FIELD.tag, FIELD.number]), isDescending },
       hasNearest ? { by: "distance", isDescending } : { by: "score" },
     ]),
+    scorer: random.chance(0.3) ? undefined : random.pick(Object.keys(SCORERS) as Scorer[]),
     offset: random.pick([0, 0, 1, 5]),
     limit: random.pick([0, 1, 10, 1e6]),
   });

@@ -144,7 +144,7 @@ test.each([
   ["LIMIT 0 -1", "Bad arguments for LIMIT"],
   ["LOAD 2 n", "Bad arguments for LOAD"],
   ["WITHCURSOR COUNT 0", "Bad arguments for COUNT"],
-  ["ADDSCORES SCORER DISMAX", "not supported"],
+  ["ADDSCORES SCORER BM25STD.NORM", "not supported"],
   ["WITHSCHEMA", "ERR WITHSCHEMA is not supported in FT.AGGREGATE"],
   ["format EXPAND", "ERR FORMAT is not supported in FT.AGGREGATE"],
   ["OTHER", "Unknown argument `OTHER` at position 1"],

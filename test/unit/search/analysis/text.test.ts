@@ -74,7 +74,7 @@ test("frequencies and the length follow the weights, without stop words and deri
   expect(Object.fromEntries(terms)).toEqual({
     owls: { fields: 3, frequency: 21, positions: [1, 2, positionOf(1, 1)] },
     "\x01owl": { fields: 1, frequency: 4, positions: [1, 2] },
-    has: { fields: 1, frequency: 10, positions: [4] },
+    has: { fields: 1, frequency: 10, positions: [103] },
   });
   expect(length).toBe(31);
 });

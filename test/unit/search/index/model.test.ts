@@ -1,6 +1,7 @@
 // Compares the engine's search index with a scan, after random writes and defragmentation.
 import { expect, test } from "bun:test";
 import type { Hit, IndexedDocument, Order, Query, Visibility } from "../../../../src/engine/search/model.ts";
+import { measuredFilter, sumStatistics } from "../../../../src/search/cluster/statistics.ts";
 import { slotOf } from "../../../support/load/slots.ts";
 import { type Random, seeded } from "../../../support/random.ts";
 import { repetitions } from "../../../support/repetitions.ts";
@@ -10,6 +11,7 @@ import { Scan, compare } from "../../../support/search/index/scan.ts";
 
 type Documents = Map<string, IndexedDocument>;
 
+const never = (): boolean => false;
 const isPermitted = (key: string): boolean => /^k1|7$/.test(key);
 const VIEWS: readonly (readonly [Visibility, (key: string) => boolean])[] = [
   [EVERYTHING, () => true],
@@ -57,6 +59,20 @@ function checkQuery(
   expect(hits).toEqual(hits.toSorted((a, b) => compareHits(order, a, b)));
   const page = fixture.search(query.filter, query, visibility);
   expect(page).toEqual({ total: hits.length, hits: hits.slice(offset, offset + limit) });
+  checkStatistics(fixture, query, visibility);
+}
+
+/** Three parts of the slots stand for shards. */
+function checkStatistics({ index }: IndexFixture, query: Query, { keyPatterns }: Visibility): void {
+  const visibility = { slots: undefined, keyPatterns };
+  const parts = [0x03, 0x0c, 0xf0].map((bits) =>
+    index.statistics(measuredFilter([query]), { slots: new Uint8Array(2048).fill(bits), keyPatterns }, never),
+  );
+  const statistics = sumStatistics(parts);
+  expect(statistics).toEqual(index.statistics(measuredFilter([query]), visibility, never));
+  expect(index.search({ ...query, statistics }, visibility, never)).toEqual(
+    index.search(query, visibility, never),
+  );
 }
 
 test(

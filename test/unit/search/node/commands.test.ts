@@ -54,7 +54,10 @@ test.each([
   ["FT.ALTER i SCHEMA ADD SORTABLE TAG", /^-ERR SORTABLE would be read as an option/],
   ["FT.SEARCH i", /^-ERR wrong number of arguments for 'FT.SEARCH'/],
   ["FT._LIST WITHDEFINITIONS ALL", /^-ERR wrong number of arguments for 'FT._LIST'/],
-  ["FT.AGGREGATE i * ADDSCORES SCORER TFIDF", /^-ERR SCORER TFIDF is not supported in FT.AGGREGATE$/],
+  [
+    "FT.AGGREGATE i * ADDSCORES SCORER BM25STD.NORM",
+    /^-ERR SCORER BM25STD.NORM is not supported in FT.AGGREGATE$/,
+  ],
   ["ft.explain i *", /^-ERR FT.EXPLAIN is not supported/],
   ["FT.NOTHING", /^-ERR unknown command/],
 ])("%s is refused", (request, error) => {

@@ -177,7 +177,7 @@ describe("stems, phonetic codes and attributes", () => {
       ['("tea"=>{$weight: 3} | cu*) => {$WEIGHT: 0.5;}', "or(tea^1.5 cu*^0.5)"],
       ["tea=>{$weight: -1}", "Invalid value (-1) for `weight`"],
       ["tea=>{$ef_runtime: 1}", "Invalid attribute ef_runtime"],
-      ["(tea cup)=>{$slop: 1}", "ERR the attribute $slop is not supported in FT.SEARCH"],
+      ["(tea cup)=>{$slop: -2}", "Invalid value (-2) for `slop`"],
     ],
     "",
   );
