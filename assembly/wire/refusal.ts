@@ -50,9 +50,12 @@ export class Refusal {
     return this;
   }
 
-  /** Appends a client's text up to its first zero byte, with spaces in place of line breaks. */
+  /** Appends a client's text up to its first zero byte, with spaces in place of line breaks. Drops final ones. */
   quote(ptr: usize, length: u32): Refusal {
-    for (let i: u32 = 0; i < length && load<u8>(ptr + i) != 0 && this.length < MAX_TEXT_BYTES; i++) {
+    let end: u32 = 0;
+    for (let i: u32 = 0; i < length && load<u8>(ptr + i) != 0; i++)
+      if (load<u8>(ptr + i) != 10 && load<u8>(ptr + i) != 13) end = i + 1;
+    for (let i: u32 = 0; i < end && this.length < MAX_TEXT_BYTES; i++) {
       const byte = load<u8>(ptr + i);
       store<u8>(this.start() + this.length++, byte == 10 || byte == 13 ? 32 : byte);
     }

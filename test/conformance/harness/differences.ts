@@ -46,6 +46,15 @@ const INTENDED_DIFFERENCES: readonly IntendedDifference[] = [
     matches: (request, theirs, ours) =>
       option(request) === "refcount" && plain(theirs.value) === 1 && plain(ours.value) === 2 ** 31 - 1,
   },
+  {
+    reason: "the syntax error of a filter, which quotes the expression, is truncated to 256 bytes",
+    only: "redis",
+    matches: (request, theirs, ours) =>
+      name(request) === "vsim" &&
+      ours.value.kind === "error" &&
+      ours.raw.length === "-\r\n".length + 256 &&
+      theirs.raw.subarray(0, ours.raw.length - 2).equals(ours.raw.subarray(0, -2)),
+  },
   ...PEERS.map((peer): IntendedDifference => ({
     reason:
       "DUMP declares the oldest RDB version that can hold the value, and a peer declares its own version",
