@@ -317,6 +317,9 @@ export const REFUSED_HGETEX_EXPIRIES = -414;
 export const REFUSED_FIELD_TIME_RANGE = -415;
 /** The error text quotes the argument whose index is in STATE_RESULT_PTR. */
 export const REFUSED_UNKNOWN_ARGUMENT = -416;
+// Suggestions. The error texts quote the argument whose index is in STATE_RESULT_PTR.
+export const REFUSED_SUGADD_OPTION = -680;
+export const REFUSED_SUGGET_OPTION = -681;
 // Sorted sets: conflicting ZADD options, invalid scores and invalid ranges.
 export const REFUSED_ZADD_NX_XX = -60;
 export const REFUSED_ZADD_NX_GT_LT = -61;

@@ -212,6 +212,7 @@ export { bfReserve } from "./extended/bloom/commands/reserve";
 export { cmsIncrby, cmsInfo, cmsQuery } from "./extended/countmin/commands/counts";
 export { cmsInitbydim, cmsInitbyprob } from "./extended/countmin/commands/create";
 export { cmsMerge } from "./extended/countmin/commands/merge";
+export { ftSugadd, ftSugdel, ftSugget, ftSuglen } from "./extended/suggestions/commands";
 export { topkCount, topkInfo, topkList, topkQuery } from "./extended/topk/commands/read";
 export { topkAdd, topkIncrby, topkReserve } from "./extended/topk/commands/write";
 export {

@@ -27,6 +27,11 @@ export function initTree(tree: usize): void {
 export function insertCell(tree: usize, score: f64, item: usize): bool {
   if (isBeforeAll(tree, score)) seekRank(tree, 0);
   else searchMember(tree, score, Item.key(item), Item.keyLength(item), true);
+  return insertAtFound(tree, score, item);
+}
+
+/** Like `insertCell`, at the position of the last search. A tree that only `searchLex` searches may have any scores. */
+export function insertAtFound(tree: usize, score: f64, item: usize): bool {
   if (foundLeaf == 0) {
     const leaf = createLeaf();
     if (leaf == 0) return false;
@@ -103,6 +108,16 @@ export function releaseTree(tree: usize, budget: u32): bool {
     releaseLast(tree);
   }
   return Tree.root(tree) == 0;
+}
+
+/** Returns the node that `releaseTree` frees next if it is a leaf, and otherwise 0. */
+export function nextReleasedLeaf(tree: usize): usize {
+  let node = Tree.root(tree);
+  for (let level: u32 = 0; level < Tree.height(tree); level++) {
+    if (Inner.count(node) == 0) return 0;
+    node = Inner.child(node, Inner.count(node) - 1);
+  }
+  return node;
 }
 
 /** Frees the rightmost node that has no children. */

@@ -7,6 +7,7 @@ const FILTER = "BF.MADD filter:# a b c";
 const CUCKOO = "CF.INSERT cuckoo:# CAPACITY 64 ITEMS a b c";
 const COUNT_MIN = "CMS.INITBYDIM counts:# 20 4";
 const TOP_K = "TOPK.RESERVE top:# 3; TOPK.ADD top:# a b c";
+const SUGGESTIONS = "FT.SUGADD words:# hello 2; FT.SUGADD words:# help 1";
 const T_DIGEST = "TDIGEST.CREATE digest:# COMPRESSION 10; TDIGEST.ADD digest:# 1 2 3 4 5";
 const SERIES =
   "TS.CREATE series:# LABELS sensor s# unit celsius; " +
@@ -95,6 +96,8 @@ export const MODULE_FORMS: readonly Form[] = [
     { requests: "CMS.INITBYDIM new:# 20 4", misses: true },
     { requests: "CMS.INITBYPROB new:# 0.1 0.1", misses: true },
   ]),
+  ...reads(SUGGESTIONS, ["FT.SUGGET words:# he", "FT.SUGGET words:# hal FUZZY", "FT.SUGLEN words:#"]),
+  ...consumes(SUGGESTIONS, ["FT.SUGADD words:# helm 1", "FT.SUGDEL words:# help"]),
   ...reads(TOP_K, ["TOPK.QUERY top:# a z", "TOPK.COUNT top:# a z", "TOPK.LIST top:#", "TOPK.INFO top:#"]),
   ...consumes(TOP_K, [
     "TOPK.ADD top:# x",

@@ -28,7 +28,8 @@ export async function missingTypes(
   const isUnknown = (error: unknown): boolean => {
     const reply = errorReplyOf(error);
     if (reply === undefined || /^(NOAUTH|DENIED) /.test(reply)) throw error;
-    return reply.startsWith("ERR unknown command");
+    // An earlier release of slotmesh refuses the commands of RediSearch that it lacks by name.
+    return reply.startsWith("ERR unknown command") || reply.endsWith(" is not supported by slotmesh");
   };
   const isMissing = await Promise.all(
     types.map(({ probe }) => server.ask(probe).then(() => false, isUnknown)),

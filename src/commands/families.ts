@@ -26,6 +26,7 @@ import { sets } from "./set/rows.ts";
 import { sorting } from "./sort/rows.ts";
 import { streams } from "./stream/rows.ts";
 import { strings } from "./string/rows.ts";
+import { suggestions } from "./suggestions/rows.ts";
 import { tDigests } from "./t-digest/rows.ts";
 import { CommandTable } from "./table.ts";
 import { topKSketches } from "./top-k/rows.ts";
@@ -69,6 +70,7 @@ export const families: readonly Family[] = [
   tDigests,
   jsonDocuments,
   searchFamily,
+  suggestions,
   timeSeries,
   vectorSets,
 ];

@@ -152,6 +152,8 @@ import {
   noGroupToRead,
   unknownClaimOption,
   unknownNackOption,
+  unknownSugaddOption,
+  unknownSuggetOption,
   type ReplyError,
 } from "../resp/errors.ts";
 
@@ -310,6 +312,8 @@ const errorsWithArguments = new Map<number, (first: string, second: string) => R
   [abi.REFUSED_NO_GROUP_TO_READ, noGroupToRead],
   [abi.REFUSED_CLAIM_OPTION, unknownClaimOption],
   [abi.REFUSED_NACK_OPTION, unknownNackOption],
+  [abi.REFUSED_SUGADD_OPTION, unknownSugaddOption],
+  [abi.REFUSED_SUGGET_OPTION, unknownSuggetOption],
 ]);
 
 /**

@@ -86,6 +86,15 @@ export const VECTOR_SET_TYPE: ModuleType = {
   capability: "slotmesh-vector-sets",
 };
 
+export const SUGGESTIONS_TYPE: ModuleType = {
+  name: "trietype0",
+  noun: "suggestion dictionary",
+  plural: "suggestion dictionaries",
+  module: "RediSearch",
+  probe: "FT.SUGLEN",
+  capability: "slotmesh-suggestions",
+};
+
 export const MODULE_TYPES: readonly ModuleType[] = [
   JSON_TYPE,
   BLOOM_TYPE,
@@ -95,6 +104,7 @@ export const MODULE_TYPES: readonly ModuleType[] = [
   TOP_K_TYPE,
   T_DIGEST_TYPE,
   VECTOR_SET_TYPE,
+  SUGGESTIONS_TYPE,
 ];
 
 /** @param name the reply of TYPE */

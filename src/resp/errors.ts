@@ -596,6 +596,10 @@ export const noGroupOfKey = (group: string, key: string): ReplyError =>
   fixed(`NOGROUP No such consumer group '${upToZero(group)}' for key name '${upToZero(key)}'`);
 export const noGroupToRead = (key: string, group: string): ReplyError =>
   fixed(`${noGroup(key, group).message} in XREADGROUP with GROUP option`);
+export const unknownSugaddOption = (option: string): ReplyError =>
+  fixed(`Unknown argument \`${upToZero(option)}\``);
+export const unknownSuggetOption = (option: string): ReplyError =>
+  fixed(`Unrecognized argument: ${upToZero(option)}`);
 export const unknownNackOption = (option: string): ReplyError =>
   fixed(`ERR Unrecognized XNACK option '${upToZero(option)}'`);
 export const unknownClaimOption = (option: string): ReplyError =>

@@ -1,7 +1,7 @@
 // Finds the elements that are nearest to a vector, and that satisfy a filter.
 import { Scratch } from "../../heap/scratch";
 import { VECTOR_DONE, VECTOR_NO_MEMORY, VECTOR_OVERDUE, scanStore } from "../../search/vector/query";
-import { Candidate, Candidates, Queue } from "../../search/vector/queue";
+import { Candidate, Candidates, Queue } from "../../heap/queue";
 import { Item } from "../../table/item";
 import { filterSteps, matchesFilter } from "./filter/index";
 import { VectorSet } from "./set";

@@ -4,7 +4,7 @@ import { equal } from "../../base/bytes";
 import { murmur64 } from "../../base/murmur";
 import { Graph, Vertex } from "./graph";
 import { Links, MAX_LINKS } from "./links";
-import { Candidate, Candidates } from "./queue";
+import { Candidate, Candidates } from "../../heap/queue";
 import { joinRing, startRing } from "./ring";
 import { NO_NODE } from "./store";
 import { Walk } from "./walk";

@@ -4,7 +4,7 @@
 import { Scratch } from "../../heap/scratch";
 import { Graph } from "./graph";
 import { MAX_LINKS } from "./links";
-import { Candidate, Candidates, Queue } from "./queue";
+import { Candidate, Candidates, Queue } from "../../heap/queue";
 import { NO_NODE } from "./store";
 
 /** The paper's greedy descent, of width 1, ends in a wrong cluster too often for a narrow search to recover. */

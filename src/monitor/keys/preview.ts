@@ -79,6 +79,16 @@ const COLLECTIONS = new Map(
       columns: ["ID", "Fields"],
       read: async (ask, limit) => arrayOf(await ask("XRANGE", "-", "+", "COUNT", limit)).map(streamRow),
     },
+    [types.SUGGESTIONS_TYPE.name]: {
+      lengthCommand: "FT.SUGLEN",
+      noun: "suggestion",
+      columns: ["Suggestion", "Payload"],
+      read: async (ask, limit) =>
+        Array.from(fieldsOf(await ask("FT.SUGGET", "", "WITHPAYLOADS", "MAX", limit)), ([text, payload]) => [
+          text,
+          String(payload ?? ""),
+        ]),
+    },
   }),
 );
 

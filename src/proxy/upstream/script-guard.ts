@@ -8,6 +8,8 @@ import type { ConnectionProfile } from "./profile.ts";
 import { deliverReply, errorBytes, type ReplyReceiver } from "./reply-collector.ts";
 
 const SCRIPT_COMMAND = /^(eval|evalsha|fcall)(_ro)?$/i;
+/** The commands of suggestion dictionaries use keys, not indexes. */
+const INDEX_COMMAND = /^ft\.(?!sug)/i;
 const WELL_FORMED_NAME = /^\*[1-9]\d*\r\n\$\d+\r\n(\w{2})/;
 const HEADER_BYTES = 24;
 const SCRIPT_DENIED = errorBytes(
@@ -46,7 +48,7 @@ export function denialOf(
 ): Uint8Array | undefined {
   const name = guardedNameOf(bytes, from, to);
   if (SCRIPT_COMMAND.test(name)) return SCRIPT_DENIED;
-  return database !== 0 && /^ft\./i.test(name) && isConfined(scriptUser) ? SEARCH_DENIED : undefined;
+  return database !== 0 && INDEX_COMMAND.test(name) && isConfined(scriptUser) ? SEARCH_DENIED : undefined;
 }
 
 /** Returns the receiver for the reply to `INVALID_CALL`. */

@@ -183,6 +183,7 @@ describe.skipIf(!hasChromium)("the dashboard page (needs chromium on PATH, or SL
       "CMS.INITBYDIM cms 9 2",
       "TOPK.RESERVE topk 3",
       "TDIGEST.CREATE td",
+      "FT.SUGADD sug Berlin 1 PAYLOAD capital",
     ])
       await run(request);
     await openView("Keys");
@@ -213,6 +214,7 @@ describe.skipIf(!hasChromium)("the dashboard page (needs chromium on PATH, or SL
     await lookUp("cms", "CMSk-TYPE", "width");
     await lookUp("topk", "TopK-TYPE", "decay");
     await lookUp("td", "TDIS-TYPE", "Compression");
+    await lookUp("sug", "trietype0", "1 suggestion", "Berlin", "capital");
     expect(await page.locator("main img, main canvas:visible").count()).toBe(0);
   });
 

@@ -200,6 +200,28 @@ export const SAMPLES: readonly Sample[] = [
     refusesCopy: true,
   },
   {
+    type: "trietype0",
+    encoding: "raw",
+    create: [
+      ["FT.SUGADD", "Éclair", 2.5, "PAYLOAD", "a\0b"],
+      ["FT.SUGADD", "eel", -1],
+    ],
+    change: ["FT.SUGADD", "eel", 3, "INCR"],
+    refusesCopy: true,
+  },
+  {
+    type: "trietype0",
+    encoding: "raw",
+    variant: "large",
+    create: [
+      ...WORDS.map((word, i): Request => ["FT.SUGADD", word, i, "PAYLOAD", word.slice(i % 81)]),
+      ["FT.SUGADD", "Long", 1, "PAYLOAD", LONG],
+    ],
+    change: ["FT.SUGADD", "eel", 3, "INCR"],
+    hasLargeBlock: true,
+    refusesCopy: true,
+  },
+  {
     type: "TopK-TYPE",
     encoding: "raw",
     create: [

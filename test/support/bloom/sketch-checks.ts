@@ -46,7 +46,7 @@ export function checkFullMemory(
     pressure.tighten();
     const before = state();
     const reply = engine.reply(...writeAt(step));
-    if (Array.isArray(reply) || reply === "OK") continue;
+    if (Array.isArray(reply) || typeof reply === "number" || reply === "OK") continue;
     expect([String(reply).slice(0, 4), state()]).toEqual(["-OOM", before]);
     failures++;
   }

@@ -286,6 +286,11 @@ const USES: Readonly<Record<string, readonly Use[]>> = {
     (r) => ["TS.DEL", "k", r.below(2000), r.below(5000)],
     (r) => [r.pick(["TS.GET", "TS.INFO"]), "k"],
   ],
+  trietype0: [
+    (r, _k, text) => ["FT.SUGADD", "k", text, some(r), "INCR", "PAYLOAD", text],
+    (r, _k, text) => [r.pick(["FT.SUGDEL", "FT.SUGGET"]), "k", text],
+    (r) => ["FT.SUGGET", "k", r.pick(["", "ee", "écl"]), "FUZZY", "WITHSCORES", "WITHPAYLOADS", "TRIM"],
+  ],
   "TopK-TYPE": [
     (r, _k, text) => ["TOPK.INCRBY", "k", text, some(r)],
     (r, _k, text) => [r.pick(["TOPK.ADD", "TOPK.COUNT", "TOPK.QUERY"]), "k", text],

@@ -3,7 +3,7 @@ import { REFUSED_OUT_OF_MEMORY, STATE_PROTOCOL } from "../../../abi";
 import { parseDouble, parsedDouble } from "../../../base/double";
 import { NO_ID } from "../../../search/store/rows";
 import { VECTOR_NO_MEMORY, VECTOR_OVERDUE } from "../../../search/vector/query";
-import { Candidates } from "../../../search/vector/queue";
+import { Candidates } from "../../../heap/queue";
 import { Args, isWord } from "../../../wire/args";
 import { Cause, Refusal, refuse } from "../../../wire/refusal";
 import { replyArray, replyMap, replyShortDouble } from "../../../wire/reply";

@@ -66,9 +66,10 @@ test.each([
 });
 
 test("only the supported commands are listed", () => {
-  const names = "_list aggregate alter create cursor dropindex hybrid info search tagvals"
-    .split(" ")
-    .map((name) => `ft.${name}`);
+  const names =
+    "_list aggregate alter create cursor dropindex hybrid info search tagvals sugadd sugdel sugget suglen"
+      .split(" ")
+      .map((name) => `ft.${name}`);
   expect(must("COMMAND LIST FILTERBY MODULE search")).toEqual(names);
   expect(must("ACL CAT search")).toEqual(names);
 });

@@ -1,5 +1,5 @@
-// Priority queues of nodes or documents by distance.
-import { Scratch } from "../../heap/scratch";
+// Priority queues of ids by a 32-bit float, such as the distance of a vector.
+import { Scratch } from "./scratch";
 
 const SIGN: u32 = 0x80000000;
 
