@@ -62,7 +62,7 @@ export class NearestSearch {
     results.clear();
   }
 
-  private accepts(id: u32): bool {
+  accepts(id: u32): bool {
     if (this.filter == 0) return true;
     const attributes = this.set.element(id).attributes;
     if (attributes == 0) return false;
@@ -73,7 +73,7 @@ export class NearestSearch {
     );
   }
 
-  private offer(id: u32, distance: f32): void {
+  offer(id: u32, distance: f32): void {
     if (!isFinite(distance) || this.set.dissimilarity(distance) > this.maxDissimilarity) return;
     const item = ~Candidates.of(distance, id);
     if (results.count() == this.count) {
