@@ -63,7 +63,9 @@ export function notFound(table: CommandTable, args: QuotedArgs, version: CompatV
 }
 
 export function wrongArity(table: CommandTable, id: number): ReplyError {
-  return wrongArgumentCount(table.rows[id]!.fullName);
+  const { fullName, group } = table.rows[id]!;
+  // Redis registers the vector set commands in upper case.
+  return wrongArgumentCount(group === "vectorset" ? fullName.toUpperCase() : fullName);
 }
 
 /** Converts an engine error code (a REFUSED_ constant) to the error reply for the current request. */

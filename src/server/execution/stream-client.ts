@@ -56,7 +56,7 @@ const FILTER_IS_FULL = "ERR non scaling filter is full";
 const isUnsupported = (error: string, command: string): boolean =>
   error.endsWith(UNSUPPORTED_SUFFIX) ||
   error === SYNTAX.message ||
-  error === wrongArgumentCount(command).message;
+  error.toLowerCase() === wrongArgumentCount(command).message.toLowerCase();
 
 /** Describes a failed write to a module's type, if it must stop the replay. */
 function moduleCauseOf(error: string, command: string, listener: StreamListener): string | undefined {
