@@ -34,13 +34,19 @@ export const isSameVersion = (a: Version, b: Version): boolean =>
 
 const REVISION_MARK = "+";
 const REVISION_DIGITS = 4;
+/** Revisions are compared as text, so this number follows 9999. */
+const FIRST_LONG_REVISION = 9999e10;
 
 /** Returns the version of a change to an existing definition. It is greater, but stays below any later creation. */
 export function revisionOf({ counter, origin }: Version, tieBreaker: string): Version {
-  const [root, number] = origin.split(REVISION_MARK);
-  const next = String(Number(number ?? 0) + 1).padStart(REVISION_DIGITS, "0");
-  return { counter, origin: [root, next, tieBreaker].join(REVISION_MARK) };
+  const number = revisionNumberOf({ counter, origin }) + 1;
+  const next = String(number === 10 ** REVISION_DIGITS ? FIRST_LONG_REVISION : number);
+  const parts = [origin.split(REVISION_MARK)[0], next.padStart(REVISION_DIGITS, "0"), tieBreaker];
+  return { counter, origin: parts.join(REVISION_MARK) };
 }
+
+/** 0 for the version of a creation. */
+export const revisionNumberOf = ({ origin }: Version): number => Number(origin.split(REVISION_MARK)[1] ?? 0);
 
 /** True if both versions stem from one creation. */
 export const isSameLineage = (a: Version, b: Version): boolean =>

@@ -16,6 +16,7 @@ import type { LinkState } from "../replication/replica.ts";
 import type { CompatVersion } from "../resp/compatibility.ts";
 import type { Reply, Slice } from "../resp/reply.ts";
 import type { Sharding } from "../resp/sharded-connection.ts";
+import type { AliasCommand } from "../search/aliases.ts";
 import type { Blocking } from "./blocking.ts";
 import type { Migration, Restores, SlotMigrations } from "./migration.ts";
 import type { Administration, SlotStats } from "./administration.ts";
@@ -429,6 +430,9 @@ type SearchHandler = (client: Client, words: readonly string[], reply: Reply) =>
 /** The search indexes. All texts are byte strings. */
 export interface Search {
   readonly alter: SearchHandler;
+  alias(client: Client, command: AliasCommand, words: readonly string[], reply: Reply): void;
+  readonly updateSynonyms: SearchHandler;
+  describe(client: Client, command: "ft.aliaslist" | "ft.syndump", name: string, reply: Reply): void;
   readonly create: SearchHandler;
   readonly drop: SearchHandler;
   readonly info: SearchHandler;
@@ -440,7 +444,7 @@ export interface Search {
   readonly serve: SearchHandler;
   /** Returns the indexes that the client sees. @param isOwn true to exclude those of another database */
   names(client: Client, isOwn: boolean): { readonly database: number; readonly names: readonly string[] };
-  /** Returns the arguments of the index's FT.CREATE, or undefined if the client may neither describe nor drop it. */
+  /** Returns the words of the index's definition, or undefined if the client may neither describe nor drop it. */
   definitionFor(client: Client, database: number, name: string): readonly string[] | undefined;
 }
 

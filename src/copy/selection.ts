@@ -70,9 +70,12 @@ export class Selection {
   }
 
   /** Returns the selected ones of a source's indexes, with their target databases. */
-  targetIndexes(indexes: readonly IndexName[]): IndexName[] {
+  targetIndexes<Index extends IndexName>(indexes: readonly Index[]): Index[] {
     const selected = indexes.filter(({ database }) => this.includesIndexesOf(database));
-    const mapped = selected.map(({ database, name }) => ({ database: this.targetDatabase(database)!, name }));
+    const mapped = Array.from(selected, (index) => ({
+      ...index,
+      database: this.targetDatabase(index.database)!,
+    }));
     return [...new Map(mapped.map((index) => [indexId(index), index])).values()];
   }
 

@@ -10,10 +10,14 @@ export const PINNED_CAPABILITY = "slotmesh-pinned-";
 /** Sent with PINNED_CAPABILITY by a replica that stores the search indexes of pinned databases. */
 export const DATABASE_INDEXES_CAPABILITY = "slotmesh-db-indexes";
 
+/** Sent by a replica that reads the options which search indexes have since release 0.5.0, such as aliases. */
+export const INDEX_OPTIONS_CAPABILITY = "slotmesh-aliases";
+
 /** The arguments of REPLCONF that every replication client of this release sends. */
 export const CAPABILITY_ARGUMENTS: readonly string[] = [
   "eof",
   "psync2",
+  INDEX_OPTIONS_CAPABILITY,
   RDB_CAPABILITY,
   ...new Set(MODULE_TYPES.map(({ capability }) => capability)),
 ].flatMap((name) => ["capa", name]);

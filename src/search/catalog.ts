@@ -1,6 +1,6 @@
 // The index definitions of one node. A definition is the only part of an index that is stored and replicated.
 import { EXPORTED_DATABASE } from "../../assembly/abi.ts";
-import { type ChangeSource, type Entry, VersionedCatalog } from "../catalog/catalog.ts";
+import { type ChangeSource, type Entry, revisionOf, VersionedCatalog } from "../catalog/catalog.ts";
 import { stageOf } from "../engine/keyspace/staging.ts";
 import type { IndexDefinition } from "./definition/model.ts";
 
@@ -9,7 +9,48 @@ export type CatalogEntry = Entry<IndexDefinition>;
 /** The entries of each database. */
 export type CatalogEntries = ReadonlyMap<number, readonly CatalogEntry[]>;
 
-export class Catalog extends VersionedCatalog<IndexDefinition> {}
+/** An entry that is not a tombstone. */
+export type IndexEntry = CatalogEntry & { readonly definition: IndexDefinition };
+
+const isIndex = (entry: CatalogEntry | undefined): entry is IndexEntry => entry?.definition !== undefined;
+
+export class Catalog extends VersionedCatalog<IndexDefinition> {
+  /** By alias. Built on demand. */
+  #holders: Map<string, IndexEntry[]> | undefined;
+
+  constructor() {
+    super();
+    this.onChange(() => (this.#holders = undefined));
+  }
+
+  /** Returns the index with this name, or else with this alias. */
+  resolve(name: string): IndexEntry | undefined {
+    const entry = this.get(name);
+    return isIndex(entry) ? entry : this.holdersOf(name)[0];
+  }
+
+  /** Returns the indexes with an alias, sorted by name. There are several only while a switch is incomplete. */
+  holdersOf(alias: string): readonly IndexEntry[] {
+    if (this.#holders === undefined) {
+      const holders = (this.#holders = new Map<string, IndexEntry[]>());
+      const indexes = this.entries().filter(isIndex);
+      for (const entry of indexes.toSorted((a, b) => (a.name < b.name ? -1 : 1)))
+        for (const each of entry.definition.aliases) holders.set(each, [...(holders.get(each) ?? []), entry]);
+    }
+    return this.#holders.get(alias) ?? [];
+  }
+
+  /** Returns the entries that have one of the names, or have it as an alias. */
+  entriesAbout(names: readonly string[]): CatalogEntry[] {
+    return [...new Set(names.flatMap((name) => [this.get(name) ?? [], this.holdersOf(name)].flat()))];
+  }
+
+  /** Returns the entry that replaces the current one of the same index. */
+  revised(definition: IndexDefinition, tieBreaker: string): IndexEntry {
+    const { name } = definition;
+    return { name, version: revisionOf(this.get(name)!.version, tieBreaker), definition };
+  }
+}
 
 /** `entry` is undefined if the name is forgotten. `moved`: the change is one half of a move between two stages. */
 type Listener = (

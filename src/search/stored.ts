@@ -6,15 +6,19 @@ import {
   parseIndex,
   type StoredIndex,
   unsupportedIndex,
-  type UnsupportedSearchError,
+  UnsupportedSearchError,
 } from "../rdb/indexes/stored-index.ts";
 import type { RdbCodec } from "../rdb/sink.ts";
 import { toUnicode } from "../resp/byte-text.ts";
 import { ReplyError } from "../resp/errors.ts";
 import { onOneLine } from "../resp/words.ts";
+import { moveAlias } from "./aliases.ts";
 import type { Catalog, CatalogEntry } from "./catalog.ts";
+import { parseSynonymUpdate } from "./definition/alteration.ts";
+import type { IndexDefinition } from "./definition/model.ts";
 import { parseDefinition } from "./definition/parse.ts";
 import { definitionWords } from "./definition/words.ts";
+import { DocumentRules } from "./documents/rules.ts";
 
 const MAX_REASON_LENGTH = 300;
 
@@ -27,12 +31,17 @@ export const toStored = ({ name, version, definition }: CatalogEntry, database: 
 
 /** Throws UnsupportedSearchError if FT.CREATE would refuse the definition. */
 export function fromStored({ name, version, options }: StoredIndex): CatalogEntry {
+  if (options.length === 0) return { name, version, definition: undefined };
+  return orUnsupported(name, () => {
+    const definition = parseDefinition([name, ...options]);
+    DocumentRules.check(definition);
+    return { name, version, definition };
+  });
+}
+
+function orUnsupported<T>(name: string, parse: () => T): T {
   try {
-    return {
-      name,
-      version,
-      definition: options.length === 0 ? undefined : parseDefinition([name, ...options]),
-    };
+    return parse();
   } catch (error) {
     if (!(error instanceof ReplyError)) throw error;
     const reason = error.message.replace(/^ERR /, "").slice(0, MAX_REASON_LENGTH);
@@ -54,7 +63,25 @@ export function changesOfRediSearch(
   unsupported: (error: UnsupportedSearchError) => void,
 ): IndexChange[] {
   const changes: IndexChange[] = [];
+  const revise = (name: string, changed: () => IndexDefinition[]): void => {
+    try {
+      for (const definition of orUnsupported(name, changed))
+        sink.index(toStored(catalog.revised(definition, "0"), 0));
+    } catch (error) {
+      if (!(error instanceof UnsupportedSearchError)) throw error;
+      unsupported(error);
+    }
+  };
   const sink: SearchCommandSink = {
+    resolve: (name) => catalog.resolve(name)?.name ?? name,
+    setAlias(alias, name) {
+      const target = name === undefined ? undefined : catalog.get(name)?.definition;
+      revise(name ?? alias, () => moveAlias(catalog, alias, target));
+    },
+    updateSynonyms(name, words) {
+      const entry = catalog.resolve(name);
+      if (entry !== undefined) revise(entry.name, () => [parseSynonymUpdate(entry.definition, words)]);
+    },
     optionsOf(name) {
       const entry = catalog.get(name);
       return entry?.definition && toStored(entry, 0).options;

@@ -2,6 +2,7 @@
 import type { Args } from "../../engine/args.ts";
 import { ReplyError, wrongArgumentCount } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
+import type { AliasCommand } from "../../search/aliases.ts";
 import { writeName } from "../../search/results/reply.ts";
 import type { Context } from "../context.ts";
 
@@ -29,6 +30,30 @@ export function create({ client, server }: Context, args: Args, reply: Reply): v
 
 export function alter({ client, server }: Context, args: Args, reply: Reply): void {
   server.search.alter(client, wordsOf(args, "FT.ALTER", 4), reply);
+}
+
+function exactWordsOf(args: Args, command: string, count: number): string[] {
+  if (args.count > count + 1) throw wrongArgumentCount(command.toUpperCase());
+  return wordsOf(args, command.toUpperCase(), count);
+}
+
+export const alias =
+  (command: AliasCommand) =>
+  ({ client, server }: Context, args: Args, reply: Reply): void =>
+    server.search.alias(
+      client,
+      command,
+      exactWordsOf(args, command, command === "ft.aliasdel" ? 1 : 2),
+      reply,
+    );
+
+export const describe =
+  (command: "ft.aliaslist" | "ft.syndump") =>
+  ({ client, server }: Context, args: Args, reply: Reply): void =>
+    server.search.describe(client, command, exactWordsOf(args, command, 1)[0]!, reply);
+
+export function updateSynonyms({ client, server }: Context, args: Args, reply: Reply): void {
+  server.search.updateSynonyms(client, wordsOf(args, "FT.SYNUPDATE", 3), reply);
 }
 
 export function dropIndex({ client, server }: Context, args: Args, reply: Reply): void {

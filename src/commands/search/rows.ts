@@ -3,19 +3,43 @@
 import { family } from "../family.ts";
 import {
   aggregate,
+  alias,
   alter,
   create,
   cursor,
+  describe,
   dropIndex,
   hybrid,
   info,
   list,
   search,
   tagValues,
+  updateSynonyms,
 } from "./handlers.ts";
 
 const READS = ["hgetall", "json.get"];
 const QUERIES = [...READS, "ft.search"];
+
+const REVISION = {
+  arity: -1,
+  flags: ["write", "denyoom", "module"],
+  categories: ["-write"],
+  complexity: "O(N) for a definition of N bytes. The index is not built again.",
+  equivalents: ["ft.alter", "ft.create", "hset", "del"],
+  coversCluster: true,
+  usesDatabase: true,
+} as const;
+
+const DESCRIPTION = {
+  arity: -1,
+  flags: ["readonly", "module"],
+  categories: ["-read"],
+  complexity: "O(N) for N returned words.",
+  syntax: "index",
+  equivalents: [...READS, "ft.info"],
+  coversCluster: true,
+  usesDatabase: true,
+} as const;
 
 export const searchFamily = family("search", [
   {
@@ -46,6 +70,38 @@ export const searchFamily = family("search", [
     run: aggregate,
   },
   {
+    ...REVISION,
+    name: "ft.aliasadd",
+    since: "1.0.0",
+    summary: "Gives a search index another name.",
+    syntax: "alias index",
+    run: alias("ft.aliasadd"),
+  },
+  {
+    ...REVISION,
+    name: "ft.aliasdel",
+    flags: ["write", "module"],
+    since: "1.0.0",
+    summary: "Deletes an alias of a search index.",
+    syntax: "alias",
+    run: alias("ft.aliasdel"),
+  },
+  {
+    ...DESCRIPTION,
+    name: "ft.aliaslist",
+    since: "8.10.0",
+    summary: "Returns the aliases of a search index.",
+    run: describe("ft.aliaslist"),
+  },
+  {
+    ...REVISION,
+    name: "ft.aliasupdate",
+    since: "1.0.0",
+    summary: "Creates an alias, or moves it to another search index.",
+    syntax: "alias index",
+    run: alias("ft.aliasupdate"),
+  },
+  {
     name: "ft.alter",
     arity: -1,
     flags: ["write", "denyoom", "module"],
@@ -68,7 +124,8 @@ export const searchFamily = family("search", [
     complexity: "O(F) for F fields. Existing keys are indexed in the background.",
     summary: "Creates a search index on hashes or JSON documents.",
     syntax:
-      "index [ON type(HASH | JSON)] [prefixes(PREFIX count:integer prefix...)] [SCORE score:double] " +
+      "index [ON type(HASH | JSON)] [prefixes(PREFIX count:integer prefix...)] [FILTER filter] " +
+      "[LANGUAGE language] [LANGUAGE_FIELD language_field] [SCORE score:double] [SCORE_FIELD score_field] [SKIPINITIALSCAN] " +
       "[stopwords(STOPWORDS count:integer word...)] [TEMPORARY seconds:integer] SCHEMA field...",
     equivalents: ["hset", "del"],
     coversCluster: true,
@@ -148,6 +205,21 @@ export const searchFamily = family("search", [
     coversCluster: true,
     usesDatabase: true,
     run: search,
+  },
+  {
+    ...DESCRIPTION,
+    name: "ft.syndump",
+    since: "1.2.0",
+    summary: "Returns the synonyms of a search index, each with its groups.",
+    run: describe("ft.syndump"),
+  },
+  {
+    ...REVISION,
+    name: "ft.synupdate",
+    since: "1.2.0",
+    summary: "Adds words to a synonym group of a search index.",
+    syntax: "index group [SKIPINITIALSCAN] word...",
+    run: updateSynonyms,
   },
   {
     name: "ft.tagvals",

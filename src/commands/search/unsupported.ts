@@ -1,9 +1,9 @@
 // The commands of RediSearch that slotmesh lacks. They have no rows, so COMMAND does not list them.
 import { ReplyError } from "../../resp/errors.ts";
 
-const NAMES = `ADD ALIASADD ALIASDEL ALIASLIST ALIASUPDATE CONFIG DEBUG DEL DICTADD DICTDEL DICTDUMP
+const NAMES = `ADD CONFIG DEBUG DEL DICTADD DICTDEL DICTDUMP
   DROP EXPLAIN EXPLAINCLI GET MGET PROFILE SAFEADD SETPAYLOAD SPELLCHECK SYNADD
-  SYNDUMP SYNUPDATE _ALIASADDIFNX _ALIASDELIFX _ALTERIFNX _CREATEIFNX _DROPIFX _DROPINDEXIFX`;
+  _ALIASADDIFNX _ALIASDELIFX _ALTERIFNX _CREATEIFNX _DROPIFX _DROPINDEXIFX`;
 
 /** Returns the error for a command that is not in the table, if RediSearch has it. */
 export function unsupportedSearchCommand(name: string): ReplyError | undefined {

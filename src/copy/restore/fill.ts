@@ -22,7 +22,7 @@ import { type KeySink, warningLine } from "../model.ts";
 import { withProgress } from "../progress.ts";
 import { SelectingSink, Selection } from "../selection.ts";
 import { overrideSink } from "../sinks.ts";
-import { copiedWords } from "../source/indexes.ts";
+import { copiedWords, synonymUpdates } from "../source/indexes.ts";
 import { filteredSink, inSlots } from "../source/stored/file-keys.ts";
 import { findAofs, readNodesConf } from "../source/stored/aof/discovery.ts";
 import { openPaths } from "../source/stored/open.ts";
@@ -121,10 +121,13 @@ export async function prepareFill(
           await master.ask("CLUSTER", "RECOVER", "FILL");
           await master.ask("SELECT", copied.database);
           await master.ask("FT.CREATE", ...copiedWords(copied).map(bytesOf));
+          for (const words of synonymUpdates(copied)) await master.ask("FT.SYNUPDATE", ...words.map(bytesOf));
+          for (const alias of copied.definition.aliases)
+            await master.ask("FT.ALIASADD", bytesOf(alias), bytesOf(copied.name));
         })
         .catch((error: unknown) => {
           if (!(error instanceof NodeReplyError)) throw error;
-          if (!error.reply.includes("already exists")) ui.printLine(warningLine(error.message));
+          if (!error.reply.includes("Index already exists")) ui.printLine(warningLine(error.message));
         });
   };
   return { point, planLines, run };

@@ -10,7 +10,7 @@ import type { RdbCodec } from "../../rdb/sink.ts";
 import { supersedes } from "../../catalog/catalog.ts";
 import { Catalog } from "../../search/catalog.ts";
 import type { IndexDefinition } from "../../search/definition/model.ts";
-import { definitionWords } from "../../search/definition/words.ts";
+import { creationWords, definitionWords } from "../../search/definition/words.ts";
 import { changesOfRediSearch, fromStored } from "../../search/stored.ts";
 import { indexId, type IndexName, namesText } from "../index-names.ts";
 
@@ -19,12 +19,24 @@ export interface CopiedIndex extends IndexName {
   readonly definition: IndexDefinition;
 }
 
-/** Returns the arguments of the FT.CREATE that copies an index. target/indexes.ts explains why it is never TEMPORARY. */
-export const copiedWords = ({ definition }: CopiedIndex): string[] =>
-  definitionWords({ ...definition, idleSeconds: undefined });
+/** A copy covers all copied keys. target/indexes.ts explains why it is never TEMPORARY. */
+const copyOf = ({ definition }: CopiedIndex): IndexDefinition => ({
+  ...definition,
+  idleSeconds: undefined,
+  skipsInitialScan: false,
+});
 
-/** Equal for two indexes whose copies are equal. */
-export const copiedText = (index: CopiedIndex): string => JSON.stringify(copiedWords(index));
+/** Returns the arguments of the FT.CREATE that copies an index. */
+export const copiedWords = (index: CopiedIndex): string[] => creationWords(copyOf(index));
+
+/** Returns the arguments of each FT.SYNUPDATE that a copy needs. @param before the definition that was copied last */
+export const synonymUpdates = ({ name, definition }: CopiedIndex, before?: IndexDefinition): string[][] =>
+  [...definition.synonyms]
+    .filter(([id, words]) => words.length !== before?.synonyms.get(id)?.length)
+    .map(([id, words]) => [name, id].concat(words));
+
+/** Equal for two indexes whose copies are equal, with their aliases and synonyms. */
+export const copiedText = (index: CopiedIndex): string => JSON.stringify(definitionWords(copyOf(index)));
 
 /** For an index on a master that has lost its pinned database by force. The owner's index of that name supersedes the result. */
 export const asStranded = (index: StoredIndex): StoredIndex => ({
@@ -34,7 +46,7 @@ export const asStranded = (index: StoredIndex): StoredIndex => ({
 
 /** The methods take the source's database numbers. They throw an OperatorError for unsupported data, unless it is skipped. */
 export class SourceIndexes {
-  /** One sentence for each index, alias or dictionary that was left out. */
+  /** One sentence for each index or dictionary that was left out. */
   readonly skipped = new Set<string>();
   readonly #catalogs = new Map<number, Catalog>();
 

@@ -7,14 +7,23 @@
 import { OperatorError } from "../../client/errors.ts";
 import { isError } from "../../client/replies.ts";
 import { Sequence } from "../../io/clock.ts";
+import { nameText } from "../../rdb/indexes/stored-index.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { withoutArguments } from "../../resp/errors.ts";
 import { printableLine } from "../../resp/printable.ts";
+import type { IndexDefinition } from "../../search/definition/model.ts";
+import { hasSameEntries } from "../../search/definition/words.ts";
 import { type ConnectedMaster, withMasters } from "../connected-masters.ts";
 import type { Deployment } from "../deployment.ts";
 import { databasesOf, inDatabase, indexId, type IndexName, namesText } from "../index-names.ts";
 import { Omissions } from "../omissions.ts";
-import { type CopiedIndex, copiedText, copiedWords, type SourceIndexes } from "../source/indexes.ts";
+import {
+  type CopiedIndex,
+  copiedText,
+  copiedWords,
+  type SourceIndexes,
+  synonymUpdates,
+} from "../source/indexes.ts";
 import { indexesIn, listIndexes } from "../source/live/indexes.ts";
 import { IndexOwner } from "./index-owner.ts";
 
@@ -94,6 +103,8 @@ export class TargetIndexes {
   readonly #handled = new Map<string, CopiedIndex>();
   /** The indexes that this run has created, or would have replaced. Only these are dropped with the source's. */
   readonly #owned = new Set<string>();
+  /** The aliases that this run may move, by `indexId`. */
+  readonly #ownedAliases = new Set<string>();
   readonly #updates = new Sequence();
 
   /** @param replaces true to replace an index that the target already has, false to keep it */
@@ -111,9 +122,60 @@ export class TargetIndexes {
       for (const database of databasesOf([...outdated, ...missing])) {
         const owner = new IndexOwner(this.target, database);
         await owner.locate(); // the owner at the time of the plan may have left the cluster
-        await this.#updateDatabase(owner, inDatabase(outdated, database), inDatabase(missing, database));
+        const revised = await this.#revise(owner, inDatabase(missing, database), [...wanted.values()]);
+        const rest = (indexes: readonly CopiedIndex[]): CopiedIndex[] =>
+          inDatabase(indexes, database).filter(({ name }) => !revised.has(name));
+        await this.#updateDatabase(owner, rest(outdated), rest(missing));
       }
     });
+  }
+
+  /** Updates the indexes that need no rebuild, because only aliases or synonyms differ. Returns their names. */
+  async #revise(
+    owner: IndexOwner,
+    changed: readonly CopiedIndex[],
+    wanted: readonly CopiedIndex[],
+  ): Promise<Set<string>> {
+    const revised = new Set<string>();
+    const aliases = new Set(
+      inDatabase(wanted, owner.database).flatMap(({ definition }) => definition.aliases),
+    );
+    for (const index of changed) {
+      const before = this.#handled.get(indexId(index))?.definition;
+      if (before === undefined || !this.#owned.has(indexId(index)) || !canRevise(before, index.definition))
+        continue;
+      await this.#addNames(owner, index, before);
+      for (const name of before.aliases)
+        if (!aliases.has(name) && this.#ownedAliases.delete(indexId({ ...index, name })))
+          await this.#send(owner, index, `deletion of the alias ${nameText(name)}`, "FT.ALIASDEL", name);
+      this.#handled.set(indexId(index), index);
+      revised.add(index.name);
+    }
+    return revised;
+  }
+
+  /** Adds the synonyms and aliases that the earlier definition lacks. */
+  async #addNames(owner: IndexOwner, index: CopiedIndex, before?: IndexDefinition): Promise<void> {
+    for (const words of synonymUpdates(index, before))
+      await this.#send(owner, index, `synonym group ${nameText(words[1]!)}`, "FT.SYNUPDATE", ...words);
+    for (const name of index.definition.aliases) {
+      if (before?.aliases.includes(name) === true) continue;
+      const id = indexId({ ...index, name });
+      const command = this.replaces || this.#ownedAliases.has(id) ? "FT.ALIASUPDATE" : "FT.ALIASADD";
+      if (await this.#send(owner, index, `alias ${nameText(name)}`, command, name, index.name))
+        this.#ownedAliases.add(id);
+    }
+  }
+
+  /** Resolves to false if the copy continues without the change, as it does if the target uses an alias's name. */
+  async #send(owner: IndexOwner, index: IndexName, subject: string, ...words: string[]): Promise<boolean> {
+    const refusal = await owner.refusalOf(words[0]!, ...words.slice(1).map(bytesOf));
+    if (refusal === undefined) return true;
+    const text = `${owner.shard.address} refuses the ${subject} of the ${namesText(index)} (${refusal}).`;
+    if (!this.source.isOptional(index.database) && !/Alias (already|conflicts|does not)/.test(refusal))
+      throw new OperatorError(`${text} ${SKIP_HINT}`);
+    this.warnings.add(text);
+    return false;
   }
 
   async #updateDatabase(
@@ -140,7 +202,9 @@ export class TargetIndexes {
 
   #keepIdentical(index: CopiedIndex): void {
     this.omissions.add("existingIndexes");
-    if (this.replaces) this.#owned.add(indexId(index));
+    if (!this.replaces) return;
+    this.#owned.add(indexId(index));
+    for (const name of index.definition.aliases) this.#ownedAliases.add(indexId({ ...index, name }));
   }
 
   async #create(owner: IndexOwner, index: CopiedIndex): Promise<void> {
@@ -164,6 +228,7 @@ export class TargetIndexes {
     if (refusal === undefined) {
       this.count++;
       this.#owned.add(indexId(index));
+      await this.#addNames(owner, index);
       if (idleSeconds !== undefined)
         this.warnings.add(
           `The ${namesText(index)} was created without TEMPORARY ${idleSeconds}, so that the target does not delete the copied keys.`,
@@ -176,6 +241,11 @@ export class TargetIndexes {
       );
   }
 }
+
+/** No command removes a synonym. */
+const canRevise = (before: IndexDefinition, after: IndexDefinition): boolean =>
+  hasSameEntries(before, after) &&
+  [...before.synonyms].every(([id, words]) => words.every((word) => after.synonyms.get(id)?.includes(word)));
 
 /** Returns the `indexes` that `others` lacks, or defines differently. */
 const lackingIn = (

@@ -1,11 +1,15 @@
-// Compares the search indexes of the two sides by name, and by definition if both sides are stored data.
+// Compares the search indexes of the two sides by name and aliases, and by definition if both sides are stored data.
+import { aliasesIn } from "../../search/definition/words.ts";
 import { indexId, type IndexName, namesText } from "../index-names.ts";
-import { copiedText, type SourceIndexes } from "../source/indexes.ts";
+import { type CopiedIndex, copiedText, type SourceIndexes } from "../source/indexes.ts";
+import type { LiveIndex } from "../source/live/indexes.ts";
 import type { IndexComparison, IndexDifference, Side, SideName } from "./model.ts";
 
 interface ComparedIndex extends IndexName {
   /** The definition. A live side has only the names. */
   readonly text?: string;
+  /** Undefined for a live side that lists no definitions. */
+  readonly aliases: readonly string[] | undefined;
 }
 
 /** Returns the indexes by `indexId`, or undefined if the side denies FT._LIST. */
@@ -13,12 +17,16 @@ function indexesOf(
   { masters, indexNames }: Side,
   stored: SourceIndexes,
 ): Map<string, ComparedIndex> | undefined {
-  const indexes =
-    masters === undefined
-      ? stored
-          .copied()
-          .map((index) => ({ database: index.database, name: index.name, text: copiedText(index) }))
-      : indexNames;
+  const copied = (index: CopiedIndex): ComparedIndex => ({
+    ...index,
+    aliases: index.definition.aliases,
+    text: copiedText(index),
+  });
+  const live = (index: LiveIndex): ComparedIndex => ({
+    ...index,
+    aliases: index.options && aliasesIn(index.options),
+  });
+  const indexes = masters === undefined ? stored.copied().map(copied) : indexNames?.map(live);
   return indexes && new Map(indexes.map((index) => [indexId(index), index]));
 }
 
@@ -40,11 +48,16 @@ export function compareIndexes(
   const differences = [...all].flatMap(([id, { database, name }]): IndexDifference[] => {
     if (!a.has(id) || !b.has(id))
       return [{ database, name, kind: a.has(id) ? "missing in B" : "missing in A" }];
+    const [ours, theirs] = [a.get(id)!.aliases, b.get(id)!.aliases];
+    if (ours && theirs && JSON.stringify(ours) !== JSON.stringify(theirs))
+      return [{ database, name, kind: "aliases" }];
     const [x, y] = [a.get(id)!.text, b.get(id)!.text];
     return x === undefined || y === undefined || x === y ? [] : [{ database, name, kind: "definition" }];
   });
   if (sides.A.masters !== undefined || sides.B.masters !== undefined)
-    notes.push("The search indexes of a running server are compared only by name.");
+    notes.push(
+      "The search indexes of a running server are compared only by name, and on slotmesh by their aliases.",
+    );
   // A successful copy may have left out these indexes: see `indexesLeftOut` and `TargetIndexes`.
   const hasRediSearch = (side: Side): boolean => side.isForeign === true && side.indexNames?.length !== 0;
   const excusesAll = stored.A.skipsUnsupported || hasRediSearch(sides.A) || hasRediSearch(sides.B);

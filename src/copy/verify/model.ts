@@ -1,6 +1,7 @@
 // The sides that `verify` compares, what it keeps of a value, and the differences that it reports.
 import type { CopiedShard } from "../deployment.ts";
 import type { IndexName } from "../index-names.ts";
+import type { LiveIndex } from "../source/live/indexes.ts";
 import type { KeySink, KeySource, SplittableType } from "../model.ts";
 import type { Skipped } from "../omissions.ts";
 import type { Selection } from "../selection.ts";
@@ -22,7 +23,7 @@ export interface Side {
   readonly source: KeySource & Partial<ScanSource>;
   readonly selection: Selection;
   /** The search indexes of a live side, in their target databases. Undefined if the side denies FT._LIST. */
-  readonly indexNames?: readonly IndexName[] | undefined;
+  readonly indexNames?: readonly LiveIndex[] | undefined;
   /** False for a live side that cannot take the indexes of a database from 1 up. */
   readonly indexesAnyDatabase?: boolean;
   /** All keys of a live side whose scan leaves out the keys that are not selected, if known. */
@@ -72,7 +73,7 @@ export interface LibraryDifference {
 }
 
 export interface IndexDifference extends IndexName {
-  readonly kind: `missing in ${SideName}` | "definition";
+  readonly kind: `missing in ${SideName}` | "aliases" | "definition";
 }
 
 export interface IndexComparison {

@@ -218,12 +218,17 @@ export function fingerprintsOf(
   source: Source,
   fields: readonly { readonly identifier: string }[],
   onWork: ReadBudget["onWork"],
+  sharedIdentifiers: readonly string[] = [],
 ): number[] | undefined {
   const fingerprints: number[] = [];
   let last = 0;
+  // A change of one of these values changes the fingerprint of every group.
+  for (const identifier of sharedIdentifiers)
+    if (!Number.isNaN(last)) last = source.fingerprint(identifier, last);
+  const start = last;
   for (let field = 0; field < fields.length && !Number.isNaN(last); field++) {
     const group = groupOf(field);
-    last = source.fingerprint(fields[field]!.identifier, group === field ? 0 : fingerprints[group]!);
+    last = source.fingerprint(fields[field]!.identifier, group === field ? start : fingerprints[group]!);
     fingerprints[group] = last;
   }
   onWork(Math.min(memory.wasm.sourceFingerprintedBytes(), abi.SOURCE_MAX_BYTES) >>> HASHED_BYTES_SHIFT);

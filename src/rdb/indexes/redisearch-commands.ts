@@ -7,9 +7,7 @@ import type { RdbCodec } from "../sink.ts";
 import {
   readSerializedIndex,
   type SearchDataSink,
-  unsupportedAlias,
   unsupportedDictionary,
-  unsupportedSynonyms,
   unversionedIndex,
 } from "./redisearch.ts";
 import { indexText } from "./stored-index.ts";
@@ -20,6 +18,12 @@ export interface SearchCommandSink extends SearchDataSink {
   /** Returns the arguments of an existing index's FT.CREATE, after the name. */
   optionsOf(name: string): readonly string[] | undefined;
   hasField(name: string, field: string): boolean;
+  /** Returns the name of the index that has this alias, or else the argument. */
+  resolve(name: string): string;
+  /** @param name undefined to delete the alias */
+  setAlias(alias: string, name: string | undefined): void;
+  /** @param words the arguments of FT.SYNUPDATE after the name */
+  updateSynonyms(name: string, words: readonly string[]): void;
   /** Drops an index, if it exists. The deletions of its documents are separate commands. */
   remove(name: string): void;
 }
@@ -32,7 +36,8 @@ const create: Translation = ([name = "", ...options], sink, codec) => {
 };
 
 /** `name [SKIPINITIALSCAN] SCHEMA ADD field ...` */
-const alter: Translation = ([name = "", ...words], sink, codec) => {
+const alter: Translation = ([given = "", ...words], sink, codec) => {
+  const name = sink.resolve(given);
   const options = sink.optionsOf(name);
   const fields = words.slice(words.findIndex((word) => word.toUpperCase() === "ADD") + 1);
   const first = (fields[1]?.toUpperCase() === "AS" ? fields[2] : fields[0]) ?? "";
@@ -55,11 +60,12 @@ const dropping =
   ([name = "", option = ""], sink) => {
     if (!keepsDocuments.test(option))
       throw new RdbError(`the ${indexText(name)} is dropped without a DEL for each of its documents`);
-    sink.remove(name);
+    sink.remove(sink.resolve(name));
   };
 
-const addAlias: Translation = ([alias = ""], sink) => sink.unsupported(unsupportedAlias(alias));
-/** There is never an alias or a dictionary to delete from. */
+/** RediSearch sends only the commands that have succeeded, so an addition need not check for the alias. */
+const setAlias: Translation = ([alias = "", name = ""], sink) => sink.setAlias(alias, name);
+/** There is never a dictionary to delete from. */
 const ignore: Translation = () => {};
 
 const TRANSLATIONS: ReadonlyMap<string, Translation> = new Map<string, Translation>([
@@ -70,10 +76,10 @@ const TRANSLATIONS: ReadonlyMap<string, Translation> = new Map<string, Translati
   ["FT.DROPINDEX", dropping(/^(?!DD$)/i)],
   ["FT._DROPINDEXIFX", dropping(/^(?!DD$)/i)],
   ["FT._DROPIFX", dropping(/KEEPDOCS$/i)],
-  ["FT._ALIASADDIFNX", addAlias],
-  ["FT.ALIASUPDATE", addAlias],
-  ["FT._ALIASDELIFX", ignore],
-  ["FT.SYNUPDATE", ([name = ""], sink) => sink.unsupported(unsupportedSynonyms(name))],
+  ["FT._ALIASADDIFNX", setAlias],
+  ["FT.ALIASUPDATE", setAlias],
+  ["FT._ALIASDELIFX", ([alias = ""], sink) => sink.setAlias(alias, undefined)],
+  ["FT.SYNUPDATE", ([name = "", ...words], sink) => sink.updateSynonyms(name, words)],
   ["FT.DICTADD", ([name = ""], sink) => sink.unsupported(unsupportedDictionary(name))],
   ["FT.DICTDEL", ignore],
 ]);

@@ -46,19 +46,15 @@ const LANGUAGES =
 
 export interface SearchDataSink {
   index(index: StoredIndex): void;
-  /** Receives what is left out: an alias, a dictionary, or an index that FT.CREATE cannot describe. */
+  /** Receives what is left out: a dictionary, or an index that FT.CREATE cannot describe. */
   unsupported(error: UnsupportedSearchError): void;
 }
 
-export const unsupportedAlias = (alias: string): UnsupportedSearchError =>
-  new UnsupportedSearchError(`search alias ${nameText(alias)}`, "aliases (FT.ALIASADD) are not supported");
 export const unsupportedDictionary = (name: string): UnsupportedSearchError =>
   new UnsupportedSearchError(
     `search dictionary ${nameText(name)}`,
     "dictionaries (FT.DICTADD) are not supported",
   );
-export const unsupportedSynonyms = (index: string): UnsupportedSearchError =>
-  unsupportedIndex(index, "synonyms (FT.SYNUPDATE) are not supported");
 const unreadable = (reason: string): UnsupportedSearchError =>
   new UnsupportedSearchError("data of RediSearch", reason);
 
@@ -118,10 +114,12 @@ function* readIndex(input: ModuleFields, codec: RdbCodec, sink: SearchDataSink):
   const fields = yield* input.list(() => readField(input));
   const rule = yield* readKeyRule(input);
   const stopWords = (flags & HAS_STOP_WORDS) === 0 ? undefined : yield* input.list(() => input.text());
-  const synonyms = (flags & HAS_SYNONYMS) === 0 ? [] : yield* input.list(() => skipSynonym(input));
+  const synonyms = (flags & HAS_SYNONYMS) === 0 ? [] : yield* input.list(() => readSynonym(input));
   const timeoutMs = yield* input.integer();
   const aliases = yield* input.list(() => input.name());
   const options = [
+    ...(aliases.length === 0 ? [] : ["ALIASES", ...counted(aliases)]),
+    ...synonymWords(synonyms.flat()),
     ...rule.words,
     ...flagWords(flags),
     ...(stopWords === undefined ? [] : ["STOPWORDS", ...counted(stopWords)]),
@@ -130,9 +128,7 @@ function* readIndex(input: ModuleFields, codec: RdbCodec, sink: SearchDataSink):
     ...fields.flat(),
   ];
   if (!rule.hasKnownLanguage) sink.unsupported(unsupportedIndex(name, "its LANGUAGE cannot be identified"));
-  else if (synonyms.length > 0) sink.unsupported(unsupportedSynonyms(name));
   else sink.index(unversionedIndex(name, options, codec));
-  for (const alias of aliases) sink.unsupported(unsupportedAlias(alias));
 }
 
 /** SKIPINITIALSCAN is left out, because RediSearch too indexes all keys that it loads. */
@@ -163,10 +159,18 @@ function* readKeyRule(input: ModuleFields): Parse<{ words: string[]; hasKnownLan
   return { words, hasKnownLanguage: language !== undefined };
 }
 
-function* skipSynonym(input: ModuleFields): Parse {
-  yield* input.text();
-  yield* input.list(() => input.text());
+type Membership = readonly [group: string, word: string];
+
+/** Reads a word and its groups. */
+function* readSynonym(input: ModuleFields): Parse<Membership[]> {
+  const word = yield* input.name();
+  return (yield* input.list(() => input.name())).map((group) => [group, word]);
 }
+
+const synonymWords = (memberships: readonly Membership[]): string[] =>
+  [...Map.groupBy(memberships, ([group]) => group)].flatMap(([group, members]) =>
+    ["SYNONYMS", group].concat(counted(members.map(([, word]) => word))),
+  );
 
 function* readDictionary(input: ModuleFields, sink: SearchDataSink): Parse {
   const name = yield* input.name();

@@ -3,6 +3,8 @@
 //   counter origin name ON HASH PREFIX ...   a definition
 //   counter origin name                      a tombstone
 //
+// Aliases and synonyms are further options of a definition: `ALIASES n alias...` and `SYNONYMS group n word...`.
+//
 // An RDB has one AUX field per line, and the mutation log has one control record per change. Redis, Valkey and
 // earlier releases ignore both.
 //
@@ -91,7 +93,7 @@ export function parseIndexChange(record: string): IndexChange | undefined {
   return { type: "remove", database, name };
 }
 
-/** Search data that slotmesh cannot use: an index with an unsupported option, an alias or a dictionary. */
+/** Search data that slotmesh cannot use: an index with an unsupported option, or a dictionary. */
 export class UnsupportedSearchError extends SkippableDataError {
   /**
    * @param subject such as "search index books"

@@ -47,16 +47,21 @@ export const isRead = ({ operation }: Question): boolean =>
 
 export type QueryRequest = { readonly type: "query"; readonly slots: SlotBitmap } & Question;
 
+export type Lookup = "read" | "prepare" | "prepareExtended" | "prepareRelease5" | "prepareSkip";
+
 export type Request =
   | QueryRequest
   /**
-   * Returns the entry of a name. `prepare` also fails if a `write` would be denied. `prepareExtended` is the same,
-   * but release 0.2.0 does not know it, and so shows that it could not take part.
+   * Returns the entries that have one of the names, or have it as an alias. `prepare` also fails if a `write` would be
+   * denied. `prepareExtended` is the same, but release 0.2.0 does not know it, and so shows that it could not take
+   * part. `prepareRelease5` does that for 0.4.0, and also fails if a replica is as old. Those releases ignore `others`.
+   * `prepareSkip` is like `prepareRelease5`, and announces an FT.CREATE with SKIPINITIALSCAN.
    */
-  | { readonly type: "read" | "prepare" | "prepareExtended"; readonly name: string }
+  | { readonly type: Lookup; readonly name: string; readonly others?: readonly string[] }
   /**
    * Stores the entries that are newer, and returns the entries that have these names afterwards. With `create`, a
-   * definition does not replace another. `replace` stores nothing if there is an entry newer than the first.
+   * definition does not replace another. `replace` has the entries on which a change is based, and then their
+   * revisions. It stores nothing if a base is outdated, and returns only the entry with the last name.
    */
   | { readonly type: "write" | "create" | "replace"; readonly entries: readonly CatalogEntry[] }
   /** Runs FT.CURSOR for a user, on the node that has the cursor. */
@@ -120,7 +125,9 @@ function argumentsOf(request: Request): readonly string[] {
     case "read":
     case "prepare":
     case "prepareExtended":
-      return [request.name];
+    case "prepareRelease5":
+    case "prepareSkip":
+      return [request.name, ...(request.others ?? [])];
     case "write":
     case "create":
     case "replace":
@@ -152,6 +159,8 @@ function readRequest(words: WordReader): Request {
     "read",
     "prepare",
     "prepareExtended",
+    "prepareRelease5",
+    "prepareSkip",
     "write",
     "create",
     "replace",
@@ -168,7 +177,9 @@ function readRequest(words: WordReader): Request {
     case "read":
     case "prepare":
     case "prepareExtended":
-      return { type, name: words.text() };
+    case "prepareRelease5":
+    case "prepareSkip":
+      return { type, name: words.text(), others: words.rest() };
     case "write":
     case "create":
     case "replace":

@@ -1,10 +1,11 @@
-// Parses FT.ALTER, which appends fields to a schema.
+// Parses FT.ALTER, which appends fields to a schema, and FT.SYNUPDATE, which adds words to a synonym group.
 import { ReplyError } from "../../resp/errors.ts";
 import { Cursor } from "./cursor.ts";
 import type { IndexDefinition } from "./model.ts";
-import { parseDefinition } from "./parse.ts";
+import { parseDefinition, validated } from "./parse.ts";
 import { optionsAfter } from "./schema.ts";
-import { definitionWords } from "./words.ts";
+import { mergeSynonyms } from "./synonyms.ts";
+import { definitionWords, hasSameEntries } from "./words.ts";
 
 /**
  * Returns the definition with the new fields. Throws a ReplyError.
@@ -26,8 +27,18 @@ export function parseAlteration(definition: IndexDefinition, words: readonly str
   return parseDefinition([...definitionWords(definition), ...added]);
 }
 
-/** True if `definition` equals `base`, or only has further fields. */
-export function extendsDefinition(definition: IndexDefinition, base: IndexDefinition): boolean {
-  const start = { ...definition, fields: definition.fields.slice(0, base.fields.length) };
-  return JSON.stringify(definitionWords(start)) === JSON.stringify(definitionWords(base));
+/**
+ * Returns the definition with the new words. Throws a ReplyError.
+ * @param words the arguments of FT.SYNUPDATE after the name of the index
+ */
+export function parseSynonymUpdate(definition: IndexDefinition, words: readonly string[]): IndexDefinition {
+  const cursor = new Cursor(words);
+  const id = cursor.word("the synonym group");
+  cursor.accept("SKIPINITIALSCAN"); // synonyms never need a scan
+  const synonyms = mergeSynonyms([...definition.synonyms, [id, words.slice(cursor.position)]]);
+  return validated({ ...definition, synonyms });
 }
+
+/** True if the schema and the options equal those of `base`, apart from further fields. */
+export const extendsDefinition = (definition: IndexDefinition, base: IndexDefinition): boolean =>
+  hasSameEntries({ ...definition, fields: definition.fields.slice(0, base.fields.length) }, base);

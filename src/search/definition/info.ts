@@ -3,6 +3,7 @@
 import type { Reply } from "../../resp/reply.ts";
 import type { Field, IndexDefinition } from "./model.ts";
 import { type FieldStats, type IndexStats, NO_FIELD_STATS } from "./stats.ts";
+import { groupsByWord } from "./synonyms.ts";
 
 /** A string is a simple string, a number is an integer, and a function writes any other value. */
 type Value = string | number | readonly Value[] | ((reply: Reply) => void);
@@ -13,12 +14,15 @@ export function writeInfo(reply: Reply, definition: IndexDefinition, stats: Inde
     definition;
   const info = map({
     index_name: name,
-    index_options: hints,
+    index_options: definition.skipsInitialScan ? [...hints, "SKIPINITIALSCAN"] : hints,
     index_definition: map({
       key_type: keyType,
       prefixes,
+      filter: definition.filter,
       default_language: language === "english" ? undefined : language,
+      language_field: definition.languageField,
       default_score: defaultScore === 0 ? undefined : double(defaultScore),
+      score_field: definition.scoreField,
       indexes_all: "false",
     }),
     attributes: fields.map(attribute),
@@ -35,6 +39,22 @@ export function writeInfo(reply: Reply, definition: IndexDefinition, stats: Inde
     "field statistics": fields.map((field, i) => fieldStatistics(field, stats.fields[i] ?? NO_FIELD_STATS)),
   });
   write(reply, info);
+}
+
+/** The reply of FT.ALIASLIST. */
+export function writeAliases(reply: Reply, { aliases }: IndexDefinition): void {
+  reply.set(aliases.length);
+  for (const alias of aliases) reply.bulkLatin1(alias);
+}
+
+/** The reply of FT.SYNDUMP. */
+export function writeSynonyms(reply: Reply, { synonyms }: IndexDefinition): void {
+  const groups = groupsByWord(synonyms);
+  reply.map(groups.size);
+  for (const [word, ids] of groups) {
+    reply.bulkLatin1(word);
+    write(reply, ids.map(bulk));
+  }
 }
 
 function attribute(field: Field): Value {

@@ -6,6 +6,9 @@ export const MAX_FIELDS = 1024;
 export const MAX_TEXT_FIELDS = 32;
 export const MAX_PREFIXES = 1024;
 export const MAX_STOP_WORDS = 1024;
+export const MAX_ALIASES = 1024;
+/** The words of all synonym groups. A word counts once for each of its groups. */
+export const MAX_SYNONYMS = 10_000;
 /** The total length of the words in which a definition is stored. */
 export const MAX_DEFINITION_BYTES = 256 * 1024;
 export const MAX_WEIGHT = 1_000_000;

@@ -56,12 +56,24 @@ export const STORAGE_HINTS = ["NOHL", "MAXTEXTFIELDS"] as const;
 
 export type StorageHint = (typeof STORAGE_HINTS)[number];
 
+/** The words of each group by its ID. The IDs are sorted, and the words are in lower case, sorted and distinct. */
+export type Synonyms = ReadonlyMap<string, readonly string[]>;
+
 export interface IndexDefinition {
   readonly name: string;
+  /** Sorted and distinct. */
+  readonly aliases: readonly string[];
+  readonly synonyms: Synonyms;
   readonly keyType: "HASH" | "JSON";
   /** `[""]` if the index covers all keys. */
   readonly prefixes: readonly string[];
+  /** An expression that a document must satisfy. */
+  readonly filter: string | undefined;
   readonly defaultScore: number;
+  /** The hash fields or JSON paths that override `defaultScore` and `language` for a document. */
+  readonly scoreField: string | undefined;
+  readonly languageField: string | undefined;
+  readonly skipsInitialScan: boolean;
   /** Selects the stemmer, but not the stop words. */
   readonly language: Language;
   /** Options that do not change what the index stores, in the order of `STORAGE_HINTS`. */
@@ -77,3 +89,9 @@ export interface IndexDefinition {
 export const isExtended = ({ language, fields }: IndexDefinition): boolean =>
   language !== "english" ||
   fields.some((field) => field.indexesMissing || ("indexesEmpty" in field && field.indexesEmpty));
+
+/** True if the definition has an option that release 0.4.0 cannot read. */
+export const needsRelease5 = (definition: IndexDefinition): boolean =>
+  definition.aliases.length + definition.synonyms.size > 0 ||
+  definition.skipsInitialScan ||
+  (definition.filter ?? definition.scoreField ?? definition.languageField) !== undefined;

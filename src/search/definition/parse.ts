@@ -4,23 +4,20 @@ import { findLanguage, type Language } from "../analysis/languages.ts";
 import { parseDecimal } from "../analysis/numbers.ts";
 import { lowerCase } from "../analysis/terms.ts";
 import { Cursor, isKeyword, unsupported } from "./cursor.ts";
-import { MAX_DEFINITION_BYTES, MAX_IDLE_SECONDS, MAX_PREFIXES, MAX_STOP_WORDS } from "./limits.ts";
+import {
+  MAX_ALIASES,
+  MAX_DEFINITION_BYTES,
+  MAX_IDLE_SECONDS,
+  MAX_PREFIXES,
+  MAX_STOP_WORDS,
+} from "./limits.ts";
 import { type IndexDefinition, STORAGE_HINTS } from "./model.ts";
 import { parseSchema } from "./schema.ts";
+import { mergeSynonyms } from "./synonyms.ts";
 import { definitionWords } from "./words.ts";
 
 /** Ignoring one of these options would change the results of a search. */
-const UNSUPPORTED_OPTIONS = [
-  "FILTER",
-  "SCORE_FIELD",
-  "LANGUAGE_FIELD",
-  "PAYLOAD_FIELD",
-  "NOOFFSETS",
-  "NOFIELDS",
-  "NOFREQS",
-  "SKIPINITIALSCAN",
-  "INDEXALL",
-];
+const UNSUPPORTED_OPTIONS = ["PAYLOAD_FIELD", "NOOFFSETS", "NOFIELDS", "NOFREQS", "INDEXALL"];
 
 /** @param words the arguments of FT.CREATE, starting with the name of the index */
 export function parseDefinition(words: readonly string[]): IndexDefinition {
@@ -36,6 +33,10 @@ export function parseDefinition(words: readonly string[]): IndexDefinition {
   return definition;
 }
 
+/** Normalizes a changed definition. Throws a ReplyError if it exceeds a limit. */
+export const validated = (definition: IndexDefinition): IndexDefinition =>
+  parseDefinition(definitionWords(definition));
+
 function checkSize(words: readonly string[]): void {
   if (words.reduce((bytes, word) => bytes + word.length, 0) > MAX_DEFINITION_BYTES)
     throw new ReplyError(`Index definition is limited to ${MAX_DEFINITION_BYTES} bytes`);
@@ -47,10 +48,13 @@ function parseOptions(cursor: Cursor): Omit<IndexDefinition, "name" | "fields"> 
   let prefixes: string[] = [];
   let stopWords: string[] | undefined;
   let idleSeconds = -1;
+  let filter: string | undefined, scoreField: string | undefined, languageField: string | undefined;
+  let aliases = new Set<string>();
+  const synonyms: [id: string, words: string[]][] = [];
   const flags = new Set<string>();
   for (;;) {
     cursor.refuse(...UNSUPPORTED_OPTIONS);
-    const flag = cursor.accept(...STORAGE_HINTS, "ASYNC", "NOSCOREIDX");
+    const flag = cursor.accept(...STORAGE_HINTS, "ASYNC", "NOSCOREIDX", "SKIPINITIALSCAN");
     if (flag !== undefined) flags.add(flag);
     else if (cursor.accept("ON")) keyType = cursor.word("ON");
     else if (cursor.accept("PREFIX")) prefixes = cursor.list("PREFIX");
@@ -58,13 +62,28 @@ function parseOptions(cursor: Cursor): Omit<IndexDefinition, "name" | "fields"> 
     else if (cursor.accept("LANGUAGE")) language = cursor.word("LANGUAGE");
     else if (cursor.accept("STOPWORDS")) stopWords = cursor.list("STOPWORDS");
     else if (cursor.accept("TEMPORARY")) idleSeconds = cursor.integer("TEMPORARY", -1, MAX_IDLE_SECONDS);
+    else if (cursor.accept("FILTER")) filter = cursor.word("FILTER");
+    else if (cursor.accept("SCORE_FIELD")) scoreField = cursor.word("SCORE_FIELD");
+    else if (cursor.accept("LANGUAGE_FIELD")) languageField = cursor.word("LANGUAGE_FIELD");
+    else if (cursor.accept("ALIASES")) aliases = new Set(cursor.list("ALIASES"));
+    else if (cursor.accept("SYNONYMS")) synonyms.push([cursor.word("SYNONYMS"), cursor.list("SYNONYMS")]);
     else break;
   }
+  const skipsInitialScan = flags.has("SKIPINITIALSCAN");
+  // Its expiry would also delete the keys that the index has skipped.
+  if (skipsInitialScan && idleSeconds !== -1) throw unsupported("SKIPINITIALSCAN with TEMPORARY");
+  if (aliases.size > MAX_ALIASES) throw new ReplyError(`Index is limited to ${MAX_ALIASES} aliases`);
   if (prefixes.length > MAX_PREFIXES) throw new ReplyError(`Index is limited to ${MAX_PREFIXES} prefixes`);
   return {
+    aliases: [...aliases].toSorted(),
+    synonyms: mergeSynonyms(synonyms),
     keyType: parseKeyType(keyType),
     prefixes: prefixes.length === 0 ? [""] : prefixes,
+    filter,
     defaultScore: parseScore(score),
+    scoreField,
+    languageField,
+    skipsInitialScan,
     language: parseLanguage(language),
     hints: STORAGE_HINTS.filter((hint) => flags.has(hint)),
     stopWords: stopWords && normalizeStopWords(stopWords),

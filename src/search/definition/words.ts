@@ -3,17 +3,44 @@
 import { counted } from "../../rdb/indexes/stored-index.ts";
 import type { Field, IndexDefinition, VectorField } from "./model.ts";
 
-/** Returns words, starting with the name, from which `parseDefinition` builds an equal definition. */
+/**
+ * Returns words, starting with the name, from which `parseDefinition` builds an equal definition. ALIASES and SYNONYMS
+ * exist only in this form: FT.CREATE refuses them.
+ */
 export function definitionWords(definition: IndexDefinition): string[] {
+  const { name, aliases, synonyms } = definition;
+  return [
+    name,
+    ...(aliases.length > 0 ? ["ALIASES", ...counted(aliases)] : []),
+    ...[...synonyms].flatMap(([id, words]) => ["SYNONYMS", id, ...counted(words)]),
+    ...creationWords(definition).slice(1),
+  ];
+}
+
+/** Returns the aliases in the words that follow the name. */
+export const aliasesIn = ([first, count, ...rest]: readonly string[]): string[] =>
+  first === "ALIASES" ? rest.slice(0, Number(count)) : [];
+
+/** Returns the arguments of FT.CREATE. The entries of an index depend only on these. */
+export function creationWords(definition: IndexDefinition): string[] {
   const { name, keyType, prefixes, defaultScore, language, hints, stopWords, idleSeconds, fields } =
     definition;
+  const { filter, languageField, scoreField, skipsInitialScan } = definition;
   const words = [name, "ON", keyType, "PREFIX", ...counted(prefixes), ...hints];
+  if (filter !== undefined) words.push("FILTER", filter);
+  if (languageField !== undefined) words.push("LANGUAGE_FIELD", languageField);
+  if (scoreField !== undefined) words.push("SCORE_FIELD", scoreField);
+  if (skipsInitialScan) words.push("SKIPINITIALSCAN");
   if (defaultScore !== 1) words.push("SCORE", String(defaultScore));
   if (language !== "english") words.push("LANGUAGE", language);
   if (stopWords !== undefined) words.push("STOPWORDS", ...counted(stopWords));
   if (idleSeconds !== undefined) words.push("TEMPORARY", String(idleSeconds));
   return [...words, "SCHEMA", ...fields.flatMap(fieldWords)];
 }
+
+/** True if the definitions differ at most in their aliases and synonyms. */
+export const hasSameEntries = (a: IndexDefinition, b: IndexDefinition): boolean =>
+  JSON.stringify(creationWords(a)) === JSON.stringify(creationWords(b));
 
 function fieldWords(field: Field): string[] {
   const words = [field.identifier];

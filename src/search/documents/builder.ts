@@ -15,10 +15,15 @@ export class DocumentBuilder {
   readonly #values: (FieldValues | undefined)[] = [];
   readonly #sortValues: (SortValue | undefined)[] = [];
 
-  constructor(definition: IndexDefinition, quotas: DocumentQuotas) {
+  constructor(
+    definition: IndexDefinition,
+    quotas: DocumentQuotas,
+    language = definition.language,
+    score = definition.defaultScore,
+  ) {
     this.#quotas = quotas;
-    this.#score = definition.defaultScore;
-    this.#collector = new TermCollector(stopWordsOf(definition), definition.language, quotas);
+    this.#score = score;
+    this.#collector = new TermCollector(stopWordsOf(definition), language, quotas);
   }
 
   /** Call it for each field, in the order of the schema. Throws a ReplyError if a value does not fit the field. */

@@ -19,11 +19,14 @@ import type { SearchRequest } from "../query/request.ts";
 import type { Content } from "../results/model.ts";
 import { DocumentBuilder } from "./builder.ts";
 import { ContentBuilder, fieldValue } from "./content.ts";
+import { DocumentRules } from "./rules.ts";
 
 /** `recheckAtMs` is the expiry time after which the result may change without a write, or 0. */
 export type ReadResult =
   /** The key is missing, has expired or has another type. */
   | { readonly kind: "absent" }
+  /** The FILTER of the index excludes the key. */
+  | { readonly kind: "filtered"; readonly recheckAtMs: number }
   /** The key is unchanged, and reading it again may succeed. */
   | { readonly kind: "outOfMemory" }
   | {
@@ -55,6 +58,7 @@ export const contentBudget = (onWork: OnWork): ReadBudget => ({
 export class DocumentReader {
   /** The work of all calls of `read`, in bytes or their equivalent. */
   work = 0;
+  readonly rules: DocumentRules;
   readonly #memory: Memory;
   readonly #definition: IndexDefinition;
   readonly #content: ContentBuilder;
@@ -67,6 +71,7 @@ export class DocumentReader {
   ) {
     this.#memory = memory;
     this.#definition = definition;
+    this.rules = new DocumentRules(definition);
     this.#content = new ContentBuilder(definition);
     this.#weights = definition.fields.flatMap((field) => (field.type === "TEXT" ? weightsOf(field) : []));
   }
@@ -82,7 +87,7 @@ export class DocumentReader {
     const budget = { bytes: quotas.bytes, onWork: this.#addWork };
     let result: ReadResult | undefined;
     try {
-      result = this.#with(key, budget, (source) => this.#analyze(source, quotas, indexed));
+      result = this.#with(key, budget, (source) => this.#analyze(key, source, quotas, indexed));
     } catch (error) {
       if (error === OUT_OF_MEMORY) return { kind: "outOfMemory" };
       throw error;
@@ -115,7 +120,7 @@ export class DocumentReader {
     if (request.content === "none") return [];
     const build = (source: Source): Content => {
       const content = this.#content.build(source, request, hit);
-      return highlighter?.apply(content, source) ?? content;
+      return highlighter?.apply(content, source, this.rules.languageOf(source)) ?? content;
     };
     return this.#with(key, contentBudget(onWork), build) ?? [];
   }
@@ -124,24 +129,28 @@ export class DocumentReader {
     return withSource(this.#memory, this.database, key, this.#definition.keyType, budget, use);
   }
 
-  #analyze(source: Source, quotas: DocumentQuotas, indexed: Indexed | undefined): ReadResult {
+  #analyze(key: string, source: Source, quotas: DocumentQuotas, indexed: Indexed | undefined): ReadResult {
     const { fields } = this.#definition;
-    const fingerprints = fingerprintsOf(this.#memory, source, fields, this.#addWork);
+    const { rules } = this;
+    const fingerprints = fingerprintsOf(this.#memory, source, fields, this.#addWork, rules.sharedIdentifiers);
     const patch = fingerprints && indexed && this.#patch(indexed.fingerprints, fingerprints);
-    if (patch?.groups === 0 && indexed!.recheckAtMs === recheckTime(source)) return { kind: "unchanged" };
-    const builder = new DocumentBuilder(this.#definition, quotas);
     let field = 0;
     try {
+      if (!rules.admits(key, source, this.#addWork))
+        return { kind: "filtered", recheckAtMs: recheckTime(source) };
+      if (patch?.groups === 0 && indexed!.recheckAtMs === recheckTime(source)) return { kind: "unchanged" };
+      const [language, score] = [rules.languageOf(source), rules.scoreOf(source)];
+      const builder = new DocumentBuilder(this.#definition, quotas, language, score);
       for (; field < fields.length; field++)
         if (hasField(patch, field)) builder.add(source, fields[field]!, field);
+      const usage = quotas.usage + (patch === undefined ? 0 : indexed!.usage);
+      const document = builder.finish(fingerprints && { fingerprints, usage }, patch);
+      return { kind: "document", document, recheckAtMs: recheckTime(source) };
     } catch (error) {
       if (error === OUT_OF_MEMORY || !(error instanceof ReplyError)) throw error;
       const isOverLimit = error instanceof DocumentLimitError;
       return { kind: "failed", field, message: error.message, isOverLimit, recheckAtMs: recheckTime(source) };
     }
-    const usage = quotas.usage + (patch === undefined ? 0 : indexed!.usage);
-    const document = builder.finish(fingerprints && { fingerprints, usage }, patch);
-    return { kind: "document", document, recheckAtMs: recheckTime(source) };
   }
 
   /** Returns undefined if every field has changed. */

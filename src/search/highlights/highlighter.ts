@@ -49,8 +49,7 @@ export class Highlighter {
     }
   }
 
-  apply(content: Content, source: Source): Content {
-    const { language } = this.definition;
+  apply(content: Content, source: Source, language: Language): Content {
     return content.map(([label, value]) => {
       const target = this.#targets.get(label);
       if (target === undefined || value === null || !isString(source, target)) return [label, value];

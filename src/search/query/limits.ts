@@ -6,6 +6,9 @@ export const MAX_QUERY_BYTES = 256 * 1024;
 /** Words, tags, ranges and other conditions of a query, before stemming and expansion. */
 export const MAX_TERMS = 4096;
 
+/** The synonyms of all words of a query. */
+export const MAX_EXPANDED_SYNONYMS = 10_000;
+
 /** Parentheses, `-`, `~` and `@field:` around one condition. */
 export const MAX_NESTING = 128;
 

@@ -9,6 +9,10 @@ const quoted = (name: string): string => name.slice(0, QUOTED_NAME_BYTES);
 export const noSuchIndex = (name: string): ReplyError =>
   new ReplyError(`${quoted(name)}: no such index (Unknown index name)`);
 
+/** For FT.ALIASLIST, which only the releases of RediSearch with error codes have. */
+export const indexNotFound = (name: string): ReplyError =>
+  new ReplyError(`SEARCH_INDEX_NOT_FOUND Index not found: ${quoted(name)}`);
+
 export const indexOfDatabaseZero = (name: string): ReplyError =>
   new ReplyError(
     `${noSuchIndex(name).message} in this database. SELECT 0 to inspect the index of database 0`,

@@ -14,6 +14,7 @@ import {
 import { answerPsync, type PsyncRequest } from "../../replication/psync.ts";
 import {
   DATABASE_INDEXES_CAPABILITY,
+  INDEX_OPTIONS_CAPABILITY,
   RDB_CAPABILITY,
   PINNED_CAPABILITY,
 } from "../../replication/rdb-support.ts";
@@ -139,6 +140,7 @@ export class ReplicationMaster {
         if (fact.name === RDB_CAPABILITY) link.readsEveryVersion = true;
         link.unconfirmedTypes = link.unconfirmedTypes.filter(({ capability }) => capability !== fact.name);
         if (fact.name === DATABASE_INDEXES_CAPABILITY) link.storesPinnedIndexes = true;
+        if (fact.name === INDEX_OPTIONS_CAPABILITY) link.readsIndexOptions = true;
         if (fact.name.startsWith(PINNED_CAPABILITY))
           link.pinnedDatabases = Number(fact.name.slice(PINNED_CAPABILITY.length)) || 0;
         if (fact.name.startsWith(MEMBER_CAPABILITY))

@@ -28,6 +28,15 @@ export function requireIndexingReplicas(replicas: readonly ReplicaLink[]): void 
     );
 }
 
+/** Throws a ReplyError if an alias, a synonym or an option of release 0.5.0 would stop a replica. Redis skips them. */
+export function requireCurrentReplicas(replicas: readonly ReplicaLink[]): void {
+  const link = replicas.find((each) => isNode(each) && each.readsEveryVersion && !each.readsIndexOptions);
+  if (link !== undefined)
+    throw new ReplyError(
+      `NOREPLICAS Replica ${addressOf(link)} runs an earlier release of slotmesh, which lacks this command or option: upgrade it`,
+    );
+}
+
 /** Returns the reason to refuse a replica's sync, if there is one. */
 export function pinnedSyncObstacle(pinned: PinnedDatabases, link: ReplicaLink): string | undefined {
   const database = lacksDatabases(pinned, link) ? pinned.inUse()[0] : undefined;

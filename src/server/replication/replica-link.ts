@@ -40,6 +40,7 @@ export class ReplicaLink implements ConnectedReplica {
   /** The highest pinned database that the replica can store. */
   pinnedDatabases = 0;
   storesPinnedIndexes = false;
+  readsIndexOptions = false;
   /** For each of `unconfirmedTypes`: the engine's count of created values at the last check of `ReplicaTypes`. */
   createdValues: readonly number[] | undefined;
   /** True if the replica has announced a capability that only Redis 8 and later have. */

@@ -6,10 +6,13 @@ import type { User, Users } from "../../acl/users.ts";
 import type { CommandTable } from "../../commands/table.ts";
 import { lowerAscii } from "../../resp/ascii.ts";
 import { ReplyError } from "../../resp/errors.ts";
+import type { AliasCommand } from "../../search/aliases.ts";
 import type { IndexDefinition } from "../../search/definition/model.ts";
 
 export type SearchCommand =
-  `ft.${"aggregate" | "alter" | "create" | "dropindex" | "hybrid" | "info" | "search" | "tagvals"}`;
+  | AliasCommand
+  | `ft.${"aliaslist" | "syndump" | "synupdate"}`
+  | `ft.${"aggregate" | "alter" | "create" | "dropindex" | "hybrid" | "info" | "search" | "tagvals"}`;
 
 export class SearchAccess {
   /** @param commands the commands under their original names */
@@ -30,10 +33,10 @@ export class SearchAccess {
     database = 0,
   ): readonly string[] | undefined {
     const { id, command: row } = this.commands.named(command)!;
+    const isName = (word: string): boolean =>
+      [definition.name, ...definition.aliases].some((name) => lowerAscii(name) === lowerAscii(word));
     const isAllowed = ({ commands }: Selector): boolean =>
-      commands.allowed[id] === 1
-        ? commands.trusts(command)
-        : [...commands.firstArgumentsOf(id)].some((word) => lowerAscii(word) === lowerAscii(definition.name));
+      commands.allowed[id] === 1 ? commands.trusts(command) : [...commands.firstArgumentsOf(id)].some(isName);
     let selectors = user.rules.selectors.filter((each) => each.allowsDatabase(database) && isAllowed(each));
     if (selectors.length === 0)
       throw new ReplyError(

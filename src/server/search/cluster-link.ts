@@ -1,6 +1,8 @@
 // The interface through which the search commands of one node reach the whole cluster. Apart from cursors,
 // it concerns only the indexes of database 0.
 import type { Reply } from "../../resp/reply.ts";
+import type { AliasCommand } from "../../search/aliases.ts";
+import type { Catalog } from "../../search/catalog.ts";
 import type { IndexDefinition } from "../../search/definition/model.ts";
 import type { ClientConnection } from "../connections/client.ts";
 import type { AggregationKind } from "./aggregations.ts";
@@ -11,8 +13,19 @@ import type { AggregationKind } from "./aggregations.ts";
  */
 type Request = (client: ClientConnection, words: readonly string[]) => boolean;
 
+/** A change of existing definitions. */
+export interface Revision {
+  readonly command: AliasCommand | "ft.alter" | "ft.synupdate";
+  /** The indexes and aliases that the command names. */
+  readonly names: readonly string[];
+  /** Returns the changed definitions, at least one, and leaves the catalog as it is. Throws a ReplyError. */
+  readonly changesIn: (catalog: Catalog) => readonly IndexDefinition[];
+}
+
 export interface ClusterSearch {
-  readonly alter: Request;
+  revise(client: ClientConnection, revision: Revision): boolean;
+  /** `write` receives a catalog with the newest entries that concern the name. It may throw a ReplyError. */
+  describe(client: ClientConnection, name: string, write: (reply: Reply, catalog: Catalog) => void): boolean;
   readonly create: Request;
   readonly drop: Request;
   readonly info: Request;

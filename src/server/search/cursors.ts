@@ -68,8 +68,16 @@ export class Cursors {
   constructor(private readonly parts: CursorsParts) {
     // After a pinned database has moved, its new owner reads the cursors from this node.
     parts.catalogs.onChange((database, name, entry, source) => {
-      if (entry?.definition === undefined && source !== "moved")
-        this.#closeIf((cursor) => cursor.database === database && cursor.definition.name === name);
+      if (entry?.definition !== undefined || source === "moved") return;
+      // A client of an alias must not notice that the alias's former index is dropped.
+      const hasMovedAlias = ({ aliases }: IndexDefinition): boolean =>
+        aliases.some((alias) => parts.catalogs.of(database).resolve(alias) !== undefined);
+      this.#closeIf(
+        (cursor) =>
+          cursor.database === database &&
+          cursor.definition.name === name &&
+          !hasMovedAlias(cursor.definition),
+      );
     });
   }
 
@@ -100,7 +108,7 @@ export class Cursors {
   run(user: User, database: number, request: CursorRequest): Chunk {
     const { action, name, id, count } = request;
     const cursor = this.#open.get(id);
-    if (cursor?.user !== user || cursor.database !== database || cursor.definition.name !== name)
+    if (cursor?.user !== user || cursor.database !== database || !this.#hasName(cursor, name))
       throw noSuchCursor(request);
     if (action === "DEL") {
       this.#open.delete(id);
@@ -116,6 +124,12 @@ export class Cursors {
     }
     cursor.count = count ?? cursor.count;
     return this.#read(id, cursor);
+  }
+
+  /** An alias counts if the index has it now, or had it when the cursor was opened. */
+  #hasName({ database, definition }: OpenCursor, name: string): boolean {
+    const current = this.parts.catalogs.of(database).resolve(name)?.name;
+    return [name, current].includes(definition.name) || definition.aliases.includes(name);
   }
 
   /** As in RediSearch, a cursor stays open after a full chunk, even if no row remains. */

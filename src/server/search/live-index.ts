@@ -1,7 +1,7 @@
 // One index on this node: its entries in the engine, and the work that makes them match its database.
 import { IMPORTING_DATABASE, SLOT_COUNT } from "../../../assembly/abi.ts";
 import type { SlotBitmap } from "../../cluster/bus/message.ts";
-import { fullBitmap } from "../../cluster/bus/slot-bitmap.ts";
+import { emptyBitmap, fullBitmap } from "../../cluster/bus/slot-bitmap.ts";
 import { isImporting, liveDatabase } from "../../engine/keyspace/staging.ts";
 import { EngineIndex } from "../../engine/search/index.ts";
 import { monotonicMs } from "../../io/clock.ts";
@@ -71,7 +71,8 @@ export class LiveIndex {
 
   constructor(
     private readonly parts: LiveIndexParts,
-    readonly definition: IndexDefinition,
+    /** Its aliases and synonyms can change. */
+    public definition: IndexDefinition,
     database: number,
   ) {
     this.database = liveDatabase(database);
@@ -152,6 +153,22 @@ export class LiveIndex {
     this.unready = new UnreadySlots(fullBitmap());
     this.#deferred.clear();
     this.#retryAtMs = undefined;
+  }
+
+  /** Makes a new index ready without the existing keys. Any later scan adds them. */
+  skipScan(): void {
+    try {
+      this.#allocate();
+      this.unready = new UnreadySlots(emptyBitmap());
+    } catch (error) {
+      if (error !== OUT_OF_MEMORY) throw error;
+    }
+  }
+
+  #allocate(): EngineIndex {
+    const entries = (this.entries ??= new EngineIndex(this.parts.memory, this.definition.fields));
+    if (this.database === 0) this.#hidden ??= new HiddenSlots(this.parts, entries);
+    return entries;
   }
 
   /** Reads every key again. The existing entries stay. */
@@ -274,8 +291,7 @@ export class LiveIndex {
 
   /** Returns false if out of memory. The next call then repeats the same keys. */
   #scan(): boolean {
-    const entries = (this.entries ??= new EngineIndex(this.parts.memory, this.definition.fields));
-    if (this.database === 0) this.#hidden ??= new HiddenSlots(this.parts, entries);
+    const entries = this.#allocate();
     const step = scanKeys(this.parts, this.unready.nextCursor(), STEP_KEYS, this.reader.database);
     const maxWork = this.reader.work + STEP_WORK;
     for (const key of step.names)
@@ -307,9 +323,9 @@ export class LiveIndex {
     if (read.kind === "failed") {
       this.counters.recordFailure(read.field, { key, message: read.message });
       if (read.isOverLimit) this.#warnOfLimit(read.message);
-      // The key becomes a document if the invalid hash field expires.
-      if (read.recheckAtMs !== 0) return entries.putExcluded(key, read.recheckAtMs);
     }
+    // The key becomes a document if the hash field that excludes it expires.
+    if ("recheckAtMs" in read && read.recheckAtMs !== 0) return entries.putExcluded(key, read.recheckAtMs);
     entries.remove(key);
     return read.kind !== "outOfMemory";
   }

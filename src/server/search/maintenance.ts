@@ -5,6 +5,7 @@
 // from a master or a file needs its memory. The entries of imported keys (hidden-slots.ts) wait for the import's
 // snapshot, and stop growing above `maxmemory`.
 import { IMPORTING_DATABASE } from "../../../assembly/abi.ts";
+import { isSameLineage, type Version } from "../../catalog/catalog.ts";
 import { slotRanges, slotsIn } from "../../cluster/bus/slot-bitmap.ts";
 import type { Keys } from "../../engine/keys.ts";
 import { importingDatabase } from "../../engine/keyspace/staging.ts";
@@ -12,8 +13,9 @@ import type { Memory } from "../../engine/memory.ts";
 import type { EngineIndex } from "../../engine/search/index.ts";
 import { monotonicMs } from "../../io/clock.ts";
 import type { Log } from "../../io/serving/log.ts";
-import type { Catalogs } from "../../search/catalog.ts";
+import type { CatalogEntry, Catalogs } from "../../search/catalog.ts";
 import type { IndexDefinition } from "../../search/definition/model.ts";
+import { hasSameEntries } from "../../search/definition/words.ts";
 import type { Conditions } from "../base/conditions.ts";
 import type { Cron } from "../base/cron.ts";
 import type { Eviction } from "../writes/eviction.ts";
@@ -55,6 +57,7 @@ export class IndexMaintenance {
   fields: readonly string[] = [];
   /** By `keyOf`. */
   readonly #indexes = new Map<string, LiveIndex>();
+  readonly #versions = new WeakMap<IndexDefinition, Version>();
   readonly #modified: ModifiedKeys;
   /** The entries of dropped and discarded indexes. */
   readonly #retired: EngineIndex[] = [];
@@ -62,9 +65,7 @@ export class IndexMaintenance {
 
   constructor(private readonly parts: MaintenanceParts) {
     this.#modified = new ModifiedKeys(parts.keys, this);
-    parts.catalogs.onChange((database, name, entry) =>
-      this.#setDefinition(database, name, entry?.definition),
-    );
+    parts.catalogs.onChange((database, name, entry) => this.#setEntry(database, name, entry));
     parts.feed.add(this.#modified);
     parts.feed.importedKeyChanged.on((database, key) => this.#modified.changed(database, key));
     parts.memory.ceiling.giveWay = (isUrgent) => this.#giveWayToData(isUrgent);
@@ -111,6 +112,24 @@ export class IndexMaintenance {
     return false;
   }
 
+  /** An index keeps its entries when only its aliases or synonyms change. */
+  #setEntry(database: number, name: string, entry: CatalogEntry | undefined): void {
+    if (entry?.definition === undefined) return this.#setDefinition(database, name, undefined);
+    const { definition, version } = entry;
+    const index = this.get(name, database);
+    const isRevision = index !== undefined && isSameLineage(this.#versions.get(index.definition)!, version);
+    this.#versions.set(definition, version);
+    if (isRevision && hasSameEntries(index.definition, definition)) index.definition = definition;
+    else this.#setDefinition(database, name, definition);
+  }
+
+  /** Applies SKIPINITIALSCAN. Call it in the same step that has stored the new definition. */
+  skipScan(name: string, database = 0): void {
+    const index = this.get(name, database)!;
+    this.#takeUnreported(); // earlier changes must not start a scan
+    this.#work(index, () => index.skipScan());
+  }
+
   #setDefinition(database: number, name: string, definition: IndexDefinition | undefined): void {
     const { cron, feed } = this.parts;
     const key = keyOf(database, name);
@@ -121,7 +140,9 @@ export class IndexMaintenance {
     this.isActive = this.#indexes.size > 0;
     this.prefixes = [...new Set([...this.all()].flatMap((index) => index.definition.prefixes))];
     const ofHashes = [...this.all()].filter((index) => index.definition.keyType === "HASH");
-    this.fields = ofHashes.flatMap((index) => index.definition.fields.map(({ identifier }) => identifier));
+    this.fields = ofHashes.flatMap((index) =>
+      index.definition.fields.map(({ identifier }) => identifier).concat(index.reader.rules.hashFields),
+    );
     if (!this.isActive) this.#modified.take();
     feed.refresh();
     cron.wake();

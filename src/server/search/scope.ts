@@ -5,7 +5,7 @@
 // - FT.INFO and FT._LIST show the indexes of database 0 in a database that has none and is not pinned. Applications
 //   use them to decide whether to create an index, and those on a pinned database have neighbours.
 // - FT.ALTER reaches the indexes of database 0 from a database that has none.
-// - FT.CREATE and FT.DROPINDEX never leave the selected database. Libraries drop a name before they first create it.
+// - The other writes never leave the selected database. Libraries drop a name before they first create it.
 // - A user that may not run the command in database 0 sees none of its indexes.
 import { READ, READ_WRITE } from "../../acl/pattern-set.ts";
 import type { User } from "../../acl/users.ts";
@@ -25,11 +25,11 @@ export class IndexScope {
   /** Returns the database of the index for a query or a cursor. */
   ofQuery(
     client: Client,
-    command: `ft.${"aggregate" | "cursor" | "hybrid" | "info" | "search" | "tagvals"}`,
+    command: `ft.${"aggregate" | "aliaslist" | "cursor" | "hybrid" | "info" | "search" | "tagvals" | "syndump"}`,
     name: string,
   ): number {
     const { database } = client;
-    const hasIndex = (each: number): boolean => this.catalogs.of(each).get(name)?.definition !== undefined;
+    const hasIndex = (each: number): boolean => this.catalogs.of(each).resolve(name) !== undefined;
     return database === 0 || (!hasIndex(database) && hasIndex(0) && this.#mayFallBack(client, command))
       ? 0
       : database;

@@ -14,19 +14,21 @@ import { LOADING, NOT_IN_STREAM, READ_ONLY_REPLICA, ReplyError, SYNTAX } from ".
 import type { Reply } from "../../resp/reply.ts";
 import { parseCursorRequest } from "../../search/aggregate/plan/cursor.ts";
 import { writeCursorReply } from "../../search/aggregate/reply.ts";
+import { type AliasCommand, aliasChanges } from "../../search/aliases.ts";
 import type { Catalog, Catalogs } from "../../search/catalog.ts";
-import { revisionOf } from "../../catalog/catalog.ts";
 import { tombstoneOf } from "../../catalog/reconciliation.ts";
-import { parseAlteration } from "../../search/definition/alteration.ts";
-import { writeInfo } from "../../search/definition/info.ts";
-import type { IndexDefinition } from "../../search/definition/model.ts";
+import { parseAlteration, parseSynonymUpdate } from "../../search/definition/alteration.ts";
+import { writeAliases, writeInfo, writeSynonyms } from "../../search/definition/info.ts";
+import { type IndexDefinition, needsRelease5 } from "../../search/definition/model.ts";
 import { parseDefinition } from "../../search/definition/parse.ts";
 import { definitionWords } from "../../search/definition/words.ts";
 import { checkPaths } from "../../search/documents/paths.ts";
+import { DocumentRules } from "../../search/documents/rules.ts";
 import { parseSearch } from "../../search/query/parse.ts";
 import {
   DATABASE_LEAVING,
   INDEX_EXISTS,
+  indexNotFound,
   indexOfDatabaseZero,
   noSuchIndex,
   UNKNOWN_INDEX,
@@ -39,11 +41,11 @@ import { connectionOf } from "../connections/client.ts";
 import type { Router } from "../execution/router.ts";
 import type { BlockedClients } from "../pubsub/blocked-clients.ts";
 import type { ReplicationMaster } from "../replication/master.ts";
-import { requireIndexingReplicas } from "../replication/pinned-replicas.ts";
+import { requireCurrentReplicas, requireIndexingReplicas } from "../replication/pinned-replicas.ts";
 import type { Pauses } from "../writes/pauses.ts";
 import type { SearchAccess, SearchCommand } from "./access.ts";
 import type { AggregationKind, Aggregations } from "./aggregations.ts";
-import type { ClusterSearch } from "./cluster-link.ts";
+import type { ClusterSearch, Revision } from "./cluster-link.ts";
 import type { Cursors } from "./cursors.ts";
 import { deferReply } from "./deferred-reply.ts";
 import type { DocumentDeletions } from "./deletions.ts";
@@ -63,6 +65,13 @@ const TEMPORARY_DENIED = new ReplyError(
 const ALTER_DENIED = new ReplyError(
   "NOPERM FT.ALTER needs read and write access to all keys with the prefixes of the index, " +
     "and for a TEMPORARY index also DEL or FT.DROPINDEX",
+);
+const revisionDenied = (command: string): ReplyError =>
+  new ReplyError(
+    `NOPERM ${command.toUpperCase()} needs read and write access to all keys with the prefixes of each index that it changes`,
+  );
+const MAY_HAVE_SKIPPED = new ReplyError(
+  "ERR DD would also delete the keys that SKIPINITIALSCAN has skipped; drop the index without DD",
 );
 const CANNOT_DELETE_AT_ONCE = new ReplyError(
   "ERR the documents cannot be deleted at once; run FT.DROPINDEX outside a transaction or a script",
@@ -128,12 +137,15 @@ export class NodeSearch implements Search {
     if (this.#clusterOf(client.database)?.create(connectionOf(client), words) === true) return;
     const catalog = this.#writableCatalog(client);
     const name = words[0]!;
-    if (catalog.get(name)?.definition !== undefined) throw INDEX_EXISTS;
+    if (catalog.resolve(name) !== undefined) throw INDEX_EXISTS;
     const definition = this.parseCreate(client, words);
     if (client.database !== 0 && this.parts.pinned.isOn) requireIndexingReplicas(this.parts.master.replicas);
+    if (needsRelease5(definition)) requireCurrentReplicas(this.parts.master.replicas);
     // When a solo node joins a cluster, its definition must not replace the cluster's index of that name.
     const version = catalog.nextVersion(name, this.cluster?.isSolo === true ? 0 : nowMs(), randomHex(8));
     catalog.put({ name, version, definition }, "local");
+    if (definition.skipsInitialScan && client.kind !== "master")
+      this.parts.maintenance.skipScan(name, client.database);
     this.parts.indexes.of(client.database).prepare(name, undefined);
     reply.ok();
   }
@@ -141,6 +153,9 @@ export class NodeSearch implements Search {
   /** Returns the definition, if the client may create it. Otherwise throws a ReplyError. */
   parseCreate(client: Client, words: readonly string[]): IndexDefinition {
     const definition = parseDefinition(words);
+    if (definition.aliases.length > 0) throw new ReplyError("Unknown argument `ALIASES`: use FT.ALIASADD");
+    if (definition.synonyms.size > 0) throw new ReplyError("Unknown argument `SYNONYMS`: use FT.SYNUPDATE");
+    DocumentRules.check(definition);
     checkPaths(this.parts.memory, definition);
     const { keyPatterns } = this.#visibility(client, "ft.create", definition);
     if (definition.idleSeconds !== undefined && keyPatterns !== undefined) throw TEMPORARY_DENIED;
@@ -149,30 +164,65 @@ export class NodeSearch implements Search {
     return definition;
   }
 
-  alter(client: Client, words: readonly string[], reply: Reply): void {
+  alter(client: Client, [name = "", ...words]: readonly string[], reply: Reply): void {
     const database = this.parts.scope.ofDefinition(client, "ft.alter");
-    if (this.#clusterOf(database)?.alter(connectionOf(client), words) === true) return;
+    const changesIn = (catalog: Catalog): IndexDefinition[] => {
+      const definition = definitionIn(catalog, name);
+      // A new field removes the documents whose values do not fit it, for all users.
+      if (this.#visibility(client, "ft.alter", definition, database).keyPatterns !== undefined)
+        throw ALTER_DENIED;
+      const altered = parseAlteration(definition, words);
+      checkPaths(this.parts.memory, altered);
+      return [altered];
+    };
+    this.#revise(client, database, { command: "ft.alter", names: [name], changesIn }, reply);
+  }
+
+  alias(client: Client, command: AliasCommand, names: readonly string[], reply: Reply): void {
+    const changesIn = (catalog: Catalog): IndexDefinition[] => {
+      const changes = aliasChanges(catalog, command, names);
+      for (const each of changes) this.#requireAllKeys(client, command, { ...each, aliases: [names[0]!] });
+      return changes;
+    };
+    this.#revise(client, client.database, { command, names, changesIn }, reply);
+  }
+
+  updateSynonyms(client: Client, [name = "", ...words]: readonly string[], reply: Reply): void {
+    const changesIn = (catalog: Catalog): IndexDefinition[] => {
+      const definition = definitionIn(catalog, name);
+      this.#requireAllKeys(client, "ft.synupdate", definition);
+      return [parseSynonymUpdate(definition, words)];
+    };
+    this.#revise(client, client.database, { command: "ft.synupdate", names: [name], changesIn }, reply);
+  }
+
+  /** Aliases and synonyms change the results of all users. */
+  #requireAllKeys(client: Client, command: SearchCommand, definition: IndexDefinition): void {
+    if (this.#visibility(client, command, definition).keyPatterns !== undefined)
+      throw revisionDenied(command);
+  }
+
+  #revise(client: Client, database: number, revision: Revision, reply: Reply): void {
+    if (this.#clusterOf(database)?.revise(connectionOf(client), revision) === true) return;
     const catalog = this.#writableCatalog(client, database);
-    const name = words[0]!;
-    const definition = this.parseAlter(client, this.#definition(database, name), words, database);
-    catalog.put({ name, version: revisionOf(catalog.get(name)!.version, randomHex(8)), definition }, "local");
-    this.parts.indexes.of(database).prepare(name, undefined);
+    const changes = revision.changesIn(catalog);
+    if (changes.some(needsRelease5)) requireCurrentReplicas(this.parts.master.replicas);
+    for (const definition of changes) catalog.put(catalog.revised(definition, randomHex(8)), "local");
+    if (revision.command === "ft.alter") this.parts.indexes.of(database).prepare(changes[0]!.name, undefined);
     reply.ok();
   }
 
-  /** Returns the definition with the new fields, if the client may add them. Otherwise throws a ReplyError. */
-  parseAlter(
-    client: Client,
-    definition: IndexDefinition,
-    words: readonly string[],
-    database = 0,
-  ): IndexDefinition {
-    // A new field removes the documents whose values do not fit it, for all users.
-    if (this.#visibility(client, "ft.alter", definition, database).keyPatterns !== undefined)
-      throw ALTER_DENIED;
-    const altered = parseAlteration(definition, words.slice(1));
-    checkPaths(this.parts.memory, altered);
-    return altered;
+  describe(client: Client, command: "ft.aliaslist" | "ft.syndump", name: string, reply: Reply): void {
+    const database = this.parts.scope.ofQuery(client, command, name);
+    const write = (out: Reply, catalog: Catalog): void => {
+      const definition =
+        command === "ft.syndump" ? definitionIn(catalog, name) : catalog.get(name)?.definition;
+      if (definition === undefined) throw indexNotFound(name);
+      this.#visibility(client, command, definition, database);
+      (command === "ft.syndump" ? writeSynonyms : writeAliases)(out, definition);
+    };
+    if (this.#clusterOf(database)?.describe(connectionOf(client), name, write) !== true)
+      write(reply, this.parts.catalogs.of(database));
   }
 
   drop(client: Client, words: readonly string[], reply: Reply): void {
@@ -180,7 +230,7 @@ export class NodeSearch implements Search {
     const { blockedClients, deletions, indexes } = this.parts;
     const { database } = client;
     const catalog = this.#writableCatalog(client);
-    const definition = catalog.get(words[0]!)?.definition;
+    const definition = catalog.resolve(words[0]!)?.definition;
     if (definition === undefined) throw UNKNOWN_INDEX;
     const visibility = this.parseDrop(client, definition, words);
     let steps = 0;
@@ -212,6 +262,7 @@ export class NodeSearch implements Search {
     if (option === "_forcekeepdocs") return undefined;
     if (option !== undefined && option !== "dd") throw new ReplyError("Unknown argument");
     if (option === undefined && definition.idleSeconds === undefined) return undefined;
+    if (definition.skipsInitialScan) throw MAY_HAVE_SKIPPED;
     return this.#visibility(client, "ft.dropindex", definition);
   }
 
@@ -291,9 +342,13 @@ export class NodeSearch implements Search {
   ): void {
     const { blockedClients, conditions, router, scripting } = this.parts;
     const indexes = this.parts.indexes.of(database);
-    const { limitMs, run } = parse(this.#definition(database, name));
+    const definition = this.#definition(database, name);
+    const { limitMs, run } = parse(definition);
     const isOverdue = deadline(limitMs);
-    if (indexes.prepare(name, undefined, client.cannotBlock ? isOverdue : undefined) || client.cannotBlock)
+    if (
+      indexes.prepare(definition.name, undefined, client.cannotBlock ? isOverdue : undefined) ||
+      client.cannotBlock
+    )
       return run(reply, isOverdue);
 
     const isOwner = database !== 0 && router.serves(database, 0);
@@ -305,7 +360,7 @@ export class NodeSearch implements Search {
       const current = parse(this.#definition(database, name));
       current.run(later, deadline(current.limitMs));
     };
-    const cancel = indexes.whenReady(name, () => answer(write));
+    const cancel = indexes.whenReady(definition.name, () => answer(write));
     const answer = deferReply(blockedClients, connectionOf(client), limitMs, write, cancel);
   }
 
@@ -319,9 +374,7 @@ export class NodeSearch implements Search {
   }
 
   #definition(database: number, name: string): IndexDefinition {
-    const definition = this.parts.catalogs.of(database).get(name)?.definition;
-    if (definition === undefined) throw noSuchIndex(name);
-    return definition;
+    return definitionIn(this.parts.catalogs.of(database), name);
   }
 
   #visibility(
@@ -379,4 +432,11 @@ export class NodeSearch implements Search {
       deletions.start(definition, { slots: undefined, keyPatterns: undefined }, done, database);
     }
   }
+}
+
+/** @param name that of an index or of an alias */
+function definitionIn(catalog: Catalog, name: string): IndexDefinition {
+  const entry = catalog.resolve(name);
+  if (entry === undefined) throw noSuchIndex(name);
+  return entry.definition;
 }

@@ -100,15 +100,20 @@ test("--skip-unsupported leaves out only what slotmesh cannot use of RediSearch'
   const fields = [{ name: "n", type: "NUMERIC" }] as const;
   writeFileSync(
     file,
-    rdbWith(indexesRecord(24, { name: "x", fields, filter: "1" }, { name: "y", fields, aliases: ["z"] })),
+    rdbWith(
+      indexesRecord(
+        24,
+        { name: "x", fields, language: 4 },
+        { name: "y", fields, filter: "@n > 1", aliases: ["z"], synonyms: ["car"] },
+      ),
+    ),
   );
-  expect(await failureOf(restoreFile(file, cluster))).toMatch(/search index x: .*FILTER/);
+  expect(await failureOf(restoreFile(file, cluster))).toMatch(/search index x: .*chinese/);
   const { warnings } = await restoreFile(file, cluster, { skipsUnsupported: true });
-  expect(warnings).toEqual([
-    expect.stringContaining("search index x"),
-    expect.stringContaining("search alias z"),
-  ]);
+  expect(warnings).toEqual([expect.stringContaining("search index x")]);
   await untilClusterLists("y");
+  expect(await onFirst(cluster, "FT.SYNDUMP z")).toEqual(["car", ["group"]]);
+  expect(await onFirst(cluster, "FT.INFO z")).toContainEqual(expect.arrayContaining(["filter", "@n > 1"]));
 });
 
 test("indexes are left out with database 0", async () => {
@@ -169,4 +174,62 @@ test("an import with PSYNC follows the creation, the change and the removal of i
   await onFirst(single, "FT.ALTER j SCHEMA ADD g TAG INDEXMISSING");
   await following.finish();
   expect(await onFirst(cluster, "FT.SEARCH j ismissing(@g) LIMIT 0 0 DIALECT 2")).toEqual([2]);
+});
+
+async function addSynonymsAndAlias(): Promise<void> {
+  await onFirst(single, "HSET c t auto");
+  await onFirst(single, "FT.CREATE cars SKIPINITIALSCAN SCHEMA t TEXT");
+  await onFirst(single, "FT.SYNUPDATE cars g car auto");
+  await onFirst(single, "FT.ALIASADD live cars");
+}
+
+test("a backup, a restore and an import keep aliases and synonyms, and verify compares aliases", async () => {
+  await addSynonymsAndAlias();
+  const path = join(tempDir(scope), "backup");
+  await takeBackup(single.target, path);
+  const compare = (): Promise<unknown> =>
+    verify({ path }, { server: cluster.target }, ALL, new RecordingUi());
+  for (const copy of [
+    () => runImport(single, cluster),
+    () => runImport(single, cluster, { method: "scan" }),
+    () => restoreFile(path, cluster),
+  ]) {
+    await cluster.empty();
+    await untilClusterLists();
+    expect(await copy()).toMatchObject({ indexes: 2 });
+    expect(await onFirst(cluster, "FT.SEARCH live car NOCONTENT")).toEqual([1, "c"]);
+    expect(await compare()).toMatchObject({ ok: true });
+  }
+  await onFirst(cluster, "FT.ALIASDEL live");
+  expect(await compare()).toMatchObject({ ok: false, indexDifferences: [{ name: "cars", kind: "aliases" }] });
+});
+
+test("only --replace moves an alias of the target", async () => {
+  await addSynonymsAndAlias();
+  const file = await saveRdb(scope, single);
+  await onFirst(cluster, "FT.CREATE own SCHEMA t TEXT");
+  await onFirst(cluster, "FT.ALIASADD live own");
+  const { warnings } = await restoreFile(file, cluster);
+  expect(warnings).toEqual([expect.stringContaining("refuses the alias live of the search index cars")]);
+  expect(await onFirst(cluster, "FT.ALIASLIST own")).toEqual(["live"]);
+  await restoreFile(file, cluster, { replaces: true });
+  expect(await onFirst(cluster, "FT.ALIASLIST cars")).toEqual(["live"]);
+});
+
+test("an import follows aliases and synonyms without creating an index again", async () => {
+  await addSynonymsAndAlias();
+  await onFirst(single, "FT.ALIASADD gone cars");
+  const following = new Following(single, cluster);
+  await following.copied();
+  for (const line of [
+    "FT.ALIASUPDATE live i",
+    "FT.ALIASDEL gone",
+    "FT.SYNUPDATE cars g van",
+    "FT.ALIASADD new cars",
+  ])
+    await onFirst(single, line);
+  expect(await following.finish()).toMatchObject({ indexes: 2, warnings: [] });
+  expect(await onFirst(cluster, "FT.ALIASLIST i")).toEqual(["live"]);
+  expect(await onFirst(cluster, "FT.ALIASLIST cars")).toEqual(["new"]);
+  expect(await onFirst(cluster, "FT.SEARCH new van NOCONTENT")).toEqual([1, "c"]);
 });

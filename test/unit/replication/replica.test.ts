@@ -103,7 +103,7 @@ describe("a replica", () => {
     expect(harness.receive("+PO")).toEqual([]);
     expect(harness.receive("NG\r\n")).toEqual([
       "send REPLCONF listening-port 7001",
-      "send REPLCONF capa eof capa psync2 capa slotmesh-rdb-14 capa slotmesh-json-bloom capa slotmesh-series-sketches capa slotmesh-vector-sets capa slotmesh-suggestions",
+      "send REPLCONF capa eof capa psync2 capa slotmesh-aliases capa slotmesh-rdb-14 capa slotmesh-json-bloom capa slotmesh-series-sketches capa slotmesh-vector-sets capa slotmesh-suggestions",
       "send REPLCONF version 9.0.0",
     ]);
     expect(harness.receive("+OK\r\n")).toEqual([]);
@@ -137,7 +137,7 @@ describe("a replica", () => {
       "send AUTH secret",
       "send REPLCONF listening-port 7001",
       "send REPLCONF ip-address 192.168.1.9",
-      "send REPLCONF capa eof capa psync2 capa slotmesh-rdb-14 capa slotmesh-json-bloom capa slotmesh-series-sketches capa slotmesh-vector-sets capa slotmesh-suggestions",
+      "send REPLCONF capa eof capa psync2 capa slotmesh-aliases capa slotmesh-rdb-14 capa slotmesh-json-bloom capa slotmesh-series-sketches capa slotmesh-vector-sets capa slotmesh-suggestions",
       "send REPLCONF version 9.0.0",
     ]);
     expect(harness.receive("-WRONGPASS invalid username-password pair\r\n")).toEqual(["disconnect"]);

@@ -4,9 +4,10 @@ import { ReplyError } from "../../../resp/errors.ts";
 import type { Language } from "../../analysis/languages.ts";
 import { parseNumeric } from "../../analysis/numbers.ts";
 import { isStopWord } from "../../analysis/terms.ts";
-import type { Field, IndexDefinition } from "../../definition/model.ts";
+import type { Field, IndexDefinition, Synonyms } from "../../definition/model.ts";
+import { synonymsOf } from "../../definition/synonyms.ts";
 import { echo, errorAt, overLimit } from "../errors.ts";
-import { MAX_QUERY_BYTES } from "../limits.ts";
+import { MAX_EXPANDED_SYNONYMS, MAX_QUERY_BYTES } from "../limits.ts";
 import type { SearchOptions } from "../options.ts";
 import { type Token, unescaped } from "../syntax/lexer.ts";
 import type { Bound } from "../syntax/tree.ts";
@@ -17,6 +18,8 @@ export class Bindings {
   readonly fields: FieldTable;
   readonly language: Language;
   readonly isStopWord: (word: string) => boolean;
+  readonly #synonyms: Synonyms;
+  #synonymCount = 0;
   #sizeBytes = 0;
 
   constructor(definition: IndexDefinition, options: SearchOptions, query: string) {
@@ -24,7 +27,15 @@ export class Bindings {
     this.fields = fieldTableOf(definition);
     this.language = options.language ?? definition.language;
     this.isStopWord = options.flags.has("NOSTOPWORDS") ? () => false : (word) => isStopWord(definition, word);
+    this.#synonyms = definition.synonyms;
     this.#count(query);
+  }
+
+  synonymsOf(word: string): string[] {
+    const words = synonymsOf(this.#synonyms, word);
+    this.#synonymCount += words.length;
+    if (this.#synonymCount > MAX_EXPANDED_SYNONYMS) throw overLimit(MAX_EXPANDED_SYNONYMS, "synonyms");
+    return words;
   }
 
   /** Returns the value of a parameter, without counting it towards the size of the query. */

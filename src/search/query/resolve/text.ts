@@ -72,7 +72,9 @@ function wordFilter(bindings: Bindings, token: Token, scope: TextScope): Filter 
   if (!isWord(word)) return NOTHING;
   const { dialect, flags } = bindings.options;
   const isVerbatim = flags.has("VERBATIM") || (dialect === 2 && !Number.isNaN(parseNumeric(word)));
-  return combine("or", [exact(word, scope), ...(isVerbatim ? [] : derivedTerms(bindings, word, scope))]);
+  const derived = isVerbatim ? [] : derivedTerms(bindings, word, scope);
+  const synonyms = isVerbatim ? [] : bindings.synonymsOf(word).filter(isWord);
+  return combine("or", [exact(word, scope), ...derived, ...synonyms.map((other) => exact(other, scope))]);
 }
 
 function emptyFilter({ fields }: Bindings, scope: TextScope): Filter {

@@ -1,66 +1,63 @@
-// Runs FT.ALTER in a cluster, as a compare-and-set of the definition.
+// Changes the fields, aliases or synonyms of indexes in a cluster, as a compare-and-set of their definitions.
 //
-// An arbiter decides between concurrent changes, and the loser starts again from the winner's definition. The reply
-// waits until every master with slots has the new fields, so it also detects a rival that had another arbiter. A drop
-// wins over every change: see `supersedes`.
-import { isSameLineage, isSameVersion, revisionOf } from "../../../catalog/catalog.ts";
-import type { ClusterNode } from "../../../cluster/node.ts";
+// An arbiter decides between concurrent changes, and the loser starts again from the winner's definitions. The reply
+// waits until every master with slots has the change, so it also detects a rival that had another arbiter. A drop
+// wins over every change: see `supersedes`. A master stores both definitions of an alias's switch in one step.
+import { isSameLineage, isSameVersion, revisionNumberOf } from "../../../catalog/catalog.ts";
 import { randomHex } from "../../../io/random.ts";
 import { ReplyError } from "../../../resp/errors.ts";
-import type { CatalogEntry } from "../../../search/catalog.ts";
-import type { Request } from "../../../search/cluster/messages.ts";
-import { countShardsWithSlots } from "../../../search/cluster/shard-slots.ts";
+import type { CatalogEntry, IndexEntry } from "../../../search/catalog.ts";
 import { extendsDefinition } from "../../../search/definition/alteration.ts";
-import type { IndexDefinition } from "../../../search/definition/model.ts";
-import { noSuchIndex } from "../../../search/results/errors.ts";
+import type { Revision } from "../cluster-link.ts";
 import type { Operation } from "./operation.ts";
-import { askArbiter, askQuorum, hasSlots, type QuorumParts } from "./quorum.ts";
+import {
+  areAllMasters,
+  askArbiter,
+  askQuorum,
+  hasSlots,
+  lookUp,
+  type OnQuorum,
+  type QuorumParts,
+} from "./quorum.ts";
 
-const NEEDS_ALL_MASTERS = "TRYAGAIN FT.ALTER needs all masters with slots";
-const UNAVAILABLE = new ReplyError(NEEDS_ALL_MASTERS);
-const UNCONFIRMED = new ReplyError(`${NEEDS_ALL_MASTERS}, and the change may still take effect`);
 const CONTENDED = new ReplyError("TRYAGAIN other clients keep changing the index");
 
 export class Alteration {
-  /** @param parse returns the definition with the new fields, or throws a ReplyError */
   constructor(
     private readonly parts: QuorumParts,
     private readonly operation: Operation,
-    private readonly name: string,
-    private readonly parse: (definition: IndexDefinition) => IndexDefinition,
+    private readonly revision: Revision,
   ) {}
 
   start(): void {
-    const { parts, operation, name } = this;
-    this.#askAll({ type: "prepareExtended", name }, UNAVAILABLE, (base, masters) => {
-      if (base?.definition === undefined) throw noSuchIndex(name);
-      const definition = this.parse(base.definition);
-      const entry = { name, version: revisionOf(base.version, randomHex(8)), definition };
-      const isApplied = (stored: CatalogEntry | undefined): boolean =>
-        stored?.definition !== undefined &&
-        isSameLineage(stored.version, entry.version) &&
-        extendsDefinition(stored.definition, definition);
+    const { parts, operation } = this;
+    const { command, names, changesIn } = this.revision;
+    const unavailable = `TRYAGAIN ${command.toUpperCase()} needs all masters with slots`;
+    const unconfirmed = `${unavailable}, and the change may still take effect`;
+    const type = command === "ft.alter" ? "prepareExtended" : "prepareRelease5";
+    const prepare = (done: OnQuorum): void => lookUp(parts, operation, type, names, done);
+    this.#askAll(prepare, unavailable, (bases, masters) => {
+      const entries = changesIn(bases).map((definition) => bases.revised(definition, randomHex(8)));
       const restart = (): void => this.#retry(CONTENDED, () => this.start());
-      askArbiter(parts, operation, masters, { type: "replace", entries: [base, entry] }, (stored) => {
-        if (stored === undefined) throw UNCONFIRMED;
-        if (!isSameVersion(stored.version, entry.version)) return restart();
-        this.#askAll({ type: "write", entries: [entry] }, UNCONFIRMED, (winner) =>
-          isApplied(winner) ? operation.end((reply) => reply.ok()) : restart(),
+      const request = { type: "replace", entries: [...bases.entries(), ...entries] } as const;
+      askArbiter(parts, operation, masters, request, (stored) => {
+        if (stored === undefined) throw new ReplyError(unconfirmed);
+        if (!isSameVersion(stored.version, entries.at(-1)!.version)) return restart();
+        const write = (done: OnQuorum): void => askQuorum(parts, operation, { type: "write", entries }, done);
+        this.#askAll(write, unconfirmed, (winners) =>
+          entries.every((entry) => isApplied(entry, winners.get(entry.name)))
+            ? operation.end((reply) => reply.ok())
+            : restart(),
         );
       });
     });
   }
 
-  /** @param done receives the newest entry, and the masters with slots */
-  #askAll(
-    request: Request,
-    error: ReplyError,
-    done: (newest: CatalogEntry | undefined, masters: readonly ClusterNode[]) => void,
-  ): void {
-    askQuorum(this.parts, this.operation, request, (newest, responders) => {
-      const masters = responders.filter(hasSlots);
-      if (masters.length >= Math.max(1, countShardsWithSlots(this.parts.state))) done(newest, masters);
-      else this.#retry(error, () => this.#askAll(request, error, done));
+  /** Repeats `ask` until all masters with slots have responded. `done` receives only those. */
+  #askAll(ask: (done: OnQuorum) => void, error: string, done: OnQuorum): void {
+    ask((newest, responders) => {
+      if (areAllMasters(this.parts, responders)) done(newest, responders.filter(hasSlots));
+      else this.#retry(new ReplyError(error), () => this.#askAll(ask, error, done));
     });
   }
 
@@ -68,3 +65,10 @@ export class Alteration {
     if (!this.operation.retries.schedule(attempt)) throw errorIfLate;
   }
 }
+
+/** A later revision may have removed an alias again. A rival has the same number as the entry. */
+const isApplied = ({ version, definition }: IndexEntry, stored: CatalogEntry | undefined): boolean =>
+  stored?.definition !== undefined &&
+  isSameLineage(stored.version, version) &&
+  (isSameVersion(stored.version, version) || revisionNumberOf(stored.version) > revisionNumberOf(version)) &&
+  extendsDefinition(stored.definition, definition);

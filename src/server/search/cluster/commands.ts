@@ -7,6 +7,7 @@ import { ReplyError } from "../../../resp/errors.ts";
 import { printableLine } from "../../../resp/printable.ts";
 import type { Reply } from "../../../resp/reply.ts";
 import { isSameVersion } from "../../../catalog/catalog.ts";
+import type { Catalog } from "../../../search/catalog.ts";
 import { activeMasters, servesAllSlots } from "../../../search/cluster/shard-slots.ts";
 import type { IndexDefinition } from "../../../search/definition/model.ts";
 import { UNKNOWN_INDEX } from "../../../search/results/errors.ts";
@@ -14,7 +15,7 @@ import type { Cluster } from "../../cluster/cluster.ts";
 import type { ClientConnection } from "../../connections/client.ts";
 import type { BlockedClients } from "../../pubsub/blocked-clients.ts";
 import type { AggregationKind } from "../aggregations.ts";
-import type { ClusterSearch } from "../cluster-link.ts";
+import type { ClusterSearch, Revision } from "../cluster-link.ts";
 import { deferReply } from "../deferred-reply.ts";
 import type { Indexes } from "../indexes.ts";
 import type { NodeSearch } from "../search.ts";
@@ -67,9 +68,11 @@ export class ClusterCommands implements ClusterSearch {
     kind: "search" | "tagvals" | AggregationKind,
     [name = "", ...words]: readonly string[],
   ): boolean {
-    const { coordinator, indexes } = this.parts;
+    const { coordinator, indexes, shared } = this.parts;
+    const isReady = (): boolean =>
+      indexes.unreadySlots(shared.catalog.resolve(name)?.name ?? name) === undefined;
     // Slots can move while a client waits for the index, and only a coordinator notices that.
-    if (this.#actsAlone(client, () => indexes.unreadySlots(name) === undefined)) return false;
+    if (this.#actsAlone(client, isReady)) return false;
     return this.#block(client, "read", (operation) =>
       kind === "search"
         ? coordinator.search(operation, client.user, name, words)
@@ -103,11 +106,15 @@ export class ClusterCommands implements ClusterSearch {
     return this.#block(client, "write", (operation) => coordinator.create(operation, words[0]!, parse));
   }
 
-  alter(client: ClientConnection, words: readonly string[]): boolean {
-    if (this.#changesAlone(client)) return false;
-    const { coordinator, search } = this.parts;
-    return this.#block(client, "write", (operation) =>
-      coordinator.alter(operation, words[0]!, (definition) => search.parseAlter(client, definition, words)),
+  revise(client: ClientConnection, revision: Revision): boolean {
+    if (client.fillsSlots || this.#changesAlone(client)) return false;
+    return this.#block(client, "write", (operation) => this.parts.coordinator.revise(operation, revision));
+  }
+
+  describe(client: ClientConnection, name: string, write: (reply: Reply, catalog: Catalog) => void): boolean {
+    if (this.#actsAlone(client, () => true)) return false;
+    return this.#block(client, "read", (operation) =>
+      this.parts.coordinator.describe(operation, name, write),
     );
   }
 

@@ -6,18 +6,19 @@ import type { Scan } from "../../../engine/search/model.ts";
 import { monotonicMs, nowMs } from "../../../io/clock.ts";
 import { randomHex } from "../../../io/random.ts";
 import { ReplyError } from "../../../resp/errors.ts";
+import type { Reply } from "../../../resp/reply.ts";
 import { isSameLineage, isSameVersion, supersedes } from "../../../catalog/catalog.ts";
-import type { Catalog, CatalogEntry } from "../../../search/catalog.ts";
+import type { Catalog, CatalogEntry, IndexEntry } from "../../../search/catalog.ts";
 import type { Table } from "../../../search/aggregate/run/execution.ts";
 import type { Answer } from "../../../search/cluster/coverage.ts";
-import type { Question } from "../../../search/cluster/messages.ts";
+import type { Lookup, Question } from "../../../search/cluster/messages.ts";
 import { tombstoneOf } from "../../../catalog/reconciliation.ts";
 import { countShardsWithSlots } from "../../../search/cluster/shard-slots.ts";
 import { STATISTICS, statisticsFor, sumStatistics } from "../../../search/cluster/statistics.ts";
 import { TABLE } from "../../../search/cluster/tables.ts";
 import { NOTHING, RESULTS, STATS, TAGS } from "../../../search/cluster/words.ts";
 import { writeInfo } from "../../../search/definition/info.ts";
-import { type IndexDefinition, isExtended } from "../../../search/definition/model.ts";
+import { type IndexDefinition, isExtended, needsRelease5 } from "../../../search/definition/model.ts";
 import { addStats, type IndexStats, NO_STATS } from "../../../search/definition/stats.ts";
 import { parseSearch } from "../../../search/query/parse.ts";
 import { INDEX_EXISTS, noSuchIndex, UNKNOWN_INDEX } from "../../../search/results/errors.ts";
@@ -27,12 +28,13 @@ import { writeResults } from "../../../search/results/reply.ts";
 import { tagFieldOf, writeTags } from "../../../search/results/tags.ts";
 import type { SearchAccess } from "../access.ts";
 import type { AggregationKind, Aggregations } from "../aggregations.ts";
+import type { Revision } from "../cluster-link.ts";
 import type { Indexes } from "../indexes.ts";
 import { Alteration } from "./alteration.ts";
 import { Gathering, type Inquiry } from "./gathering.ts";
 import type { Operation } from "./operation.ts";
 import type { SearchPeers } from "./peers.ts";
-import { askArbiter, askQuorum } from "./quorum.ts";
+import { areAllMasters, askArbiter, askQuorum, lookUp } from "./quorum.ts";
 import { RETRY_WINDOW_MS } from "../../catalogs/retries.ts";
 import { nameOf } from "./access.ts";
 
@@ -134,22 +136,42 @@ export class Coordinator {
     });
   }
 
-  /** Asks all slots about the newest definition. `plan` may throw a ReplyError. */
+  /** Replies from the newest definitions. `write` may throw a ReplyError. */
+  describe(operation: Operation, name: string, write: (reply: Reply, catalog: Catalog) => void): void {
+    lookUp(this.parts, operation, "read", [name], (newest) => operation.end((reply) => write(reply, newest)));
+  }
+
+  /**
+   * Asks all slots about one version of one index. If a shard has a newer version, an alias may have moved, and the
+   * request starts again. `plan` may throw a ReplyError.
+   */
   #read<Value>(operation: Operation, name: string, plan: (definition: IndexDefinition) => Plan<Value>): void {
     const { catalog, state } = this.parts;
-    const gather = (entry: CatalogEntry | undefined): void => {
-      if (entry?.definition === undefined) throw this.#absenceError(entry, noSuchIndex(name));
+    const gather = (entry: IndexEntry): void => {
       const { queries = [], ...inquiry } = plan(entry.definition);
-      this.#ask(operation, { ...inquiry, entry, superseded: gather }, statisticsFor(queries));
+      this.#ask(operation, { ...inquiry, entry, superseded }, statisticsFor(queries));
     };
-    const known = catalog.get(name);
+    const superseded = (newer: CatalogEntry): void => {
+      const { definition } = newer;
+      const hasName = definition !== undefined && [definition.name, ...definition.aliases].includes(name);
+      if (hasName) gather({ ...newer, definition });
+      else resolve(newer);
+    };
+    const resolve = (seen?: CatalogEntry): void =>
+      lookUp(this.parts, operation, "read", [name], (newest) => {
+        if (seen !== undefined && supersedes(seen, newest.get(seen.name))) newest.put(seen, "replayed");
+        const entry = newest.resolve(name);
+        if (entry === undefined) throw this.#absenceError(newest.get(name), noSuchIndex(name));
+        gather(entry);
+      });
+    const known = catalog.resolve(name);
     try {
-      if (known?.definition !== undefined) return gather(known);
+      if (known !== undefined) return gather(known);
     } catch (error) {
-      // A replica may lag behind a new definition, for which the query is valid.
-      if (!(error instanceof ReplyError) || isMaster(state.myself)) throw error;
+      // A replica, or any node during the switch of an alias, may lag behind a definition for which the query is valid.
+      if (!(error instanceof ReplyError) || (isMaster(state.myself) && known!.name === name)) throw error;
     }
-    askQuorum(this.parts, operation, { type: "read", name }, gather);
+    resolve();
   }
 
   /** Gathers the statistics first if they must be measured. While a master cannot use them, every shard uses its own. */
@@ -165,35 +187,41 @@ export class Coordinator {
   }
 
   /** @param parse returns the definition, or throws a ReplyError */
-  create(
-    operation: Operation,
-    name: string,
-    parse: () => IndexDefinition,
-    type: "prepare" | "prepareExtended" = "prepare",
-  ): void {
-    askQuorum(this.parts, operation, { type, name }, (newest, masters) => {
-      if (newest?.definition !== undefined) throw INDEX_EXISTS;
+  create(operation: Operation, name: string, parse: () => IndexDefinition, type: Lookup = "prepare"): void {
+    lookUp(this.parts, operation, type, [name], (known, masters) => {
+      if (known.resolve(name) !== undefined) throw INDEX_EXISTS;
+      const newest = known.get(name);
       const counters = [newest, this.parts.catalog.get(name)].map((each) => (each?.version.counter ?? 0) + 1);
       const version = { counter: Math.max(nowMs(), ...counters), origin: randomHex(8) };
       const entry = { name, version, definition: parse() };
-      if (type === "prepare" && isExtended(entry.definition))
-        return this.create(operation, name, parse, "prepareExtended");
+      const needed = preparationOf(entry.definition);
+      if (type === "prepare" && needed !== type) return this.create(operation, name, parse, needed);
+      if (type === "prepareSkip" && !areAllMasters(this.parts, masters)) throw SKIP_NEEDS_ALL_MASTERS;
       // The arbiter may have missed the last drop.
       const entries = newest === undefined ? [entry] : [newest, entry];
       askArbiter(this.parts, operation, masters, { type: "create", entries }, (stored) => {
         if (stored?.definition !== undefined && !isSameVersion(stored.version, version)) throw INDEX_EXISTS;
-        askQuorum(this.parts, operation, { type: "write", entries: [entry] }, (winner) => {
-          // Without a common arbiter, the creation with the greatest version remains.
-          if (winner?.definition !== undefined && supersedes(winner, entry)) throw INDEX_EXISTS;
-          operation.end((reply) => reply.ok());
-        });
+        if (entry.definition.skipsInitialScan) operation.retries.renew();
+        this.#spread(operation, entry);
       });
     });
   }
 
-  /** @param parse returns the definition with the new fields, or throws a ReplyError */
-  alter(operation: Operation, name: string, parse: (definition: IndexDefinition) => IndexDefinition): void {
-    new Alteration(this.parts, operation, name, parse).start();
+  #spread(operation: Operation, entry: IndexEntry): void {
+    askQuorum(this.parts, operation, { type: "write", entries: [entry] }, (winners, responders) => {
+      const winner = winners.resolve(entry.name);
+      // Without a common arbiter, the creation with the greatest version remains.
+      if (winner !== undefined && !isSameLineage(winner.version, entry.version) && supersedes(winner, entry))
+        throw INDEX_EXISTS;
+      // A master that got the definition after the reply must not skip the keys written since: see SKIP_WINDOW_MS.
+      const mustWait = entry.definition.skipsInitialScan && !areAllMasters(this.parts, responders);
+      if (!mustWait || !operation.retries.schedule(() => this.#spread(operation, entry)))
+        operation.end((reply) => reply.ok());
+    });
+  }
+
+  revise(operation: Operation, revision: Revision): void {
+    new Alteration(this.parts, operation, revision).start();
   }
 
   /**
@@ -228,7 +256,9 @@ export class Coordinator {
       if (check === undefined) write();
       else gather(check, RETRY_WINDOW_MS, () => gather("delete", UNLIMITED_MS, write));
     };
-    askQuorum(this.parts, operation, { type: "prepare", name }, start);
+    lookUp(this.parts, operation, "prepare", [name], (newest) =>
+      start(newest.resolve(name) ?? newest.get(name)),
+    );
   }
 
   /** A node that is still joining has asked no master with slots, so it cannot know that an index does not exist. */
@@ -238,6 +268,14 @@ export class Coordinator {
 }
 
 const NO_SLOT_OWNER = new ReplyError("TRYAGAIN this node does not know any master with slots yet");
+
+const SKIP_NEEDS_ALL_MASTERS = new ReplyError("TRYAGAIN SKIPINITIALSCAN needs all masters with slots");
+
+function preparationOf(definition: IndexDefinition): Lookup {
+  if (definition.skipsInitialScan) return "prepareSkip";
+  if (needsRelease5(definition)) return "prepareRelease5";
+  return isExtended(definition) ? "prepareExtended" : "prepare";
+}
 
 const timeoutFor = (limitMs: number): number =>
   limitMs === 0 ? UNLIMITED_MS : Math.max(limitMs, RETRY_WINDOW_MS) + TRANSIT_MS;

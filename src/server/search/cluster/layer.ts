@@ -4,6 +4,7 @@ import type { ConnectionsLayer } from "../../connections/layer.ts";
 import type { WritesLayer } from "../../writes/layer.ts";
 import type { PubSubLayer } from "../../pubsub/layer.ts";
 import type { ExecutionLayer } from "../../execution/layer.ts";
+import type { ReplicationLayer } from "../../replication/layer.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
 import { Peers } from "../../catalogs/peers.ts";
 import type { SearchAccess } from "../access.ts";
@@ -29,6 +30,7 @@ interface LowerLayers {
   readonly writes: WritesLayer;
   readonly pubsub: PubSubLayer;
   readonly execution: ExecutionLayer;
+  readonly replication: ReplicationLayer;
 }
 
 interface LocalSearch {
@@ -58,10 +60,21 @@ export function createClusterSearch(
   const { frame, pauses } = lower.writes;
   const { blockedClients } = lower.pubsub;
   const { scripting } = lower.execution;
-  const { access, aggregations, cursors, indexes, search } = local;
+  const { access, aggregations, cursors, indexes, maintenance, search } = local;
+  const { master } = lower.replication.replication;
   const { state } = cluster;
 
-  const shared = new SharedCatalog({ catalogs, cluster, conditions, frame, gates, pauses, scripting });
+  const shared = new SharedCatalog({
+    catalogs,
+    cluster,
+    conditions,
+    frame,
+    gates,
+    maintenance,
+    master,
+    pauses,
+    scripting,
+  });
   const shard = new LocalShard({ ...local, cluster, conditions, frame, keys, scripting, shared, users });
   const endpoint = new PeerRequests({ blockedClients, clients, cluster, shard, table });
   const peerParts = { config, handle: shard.handle.bind(shard), protocol: SEARCH_PROTOCOL, state, tls };

@@ -3,9 +3,9 @@
 import type { ClusterNode } from "../../../cluster/node.ts";
 import type { ClusterState } from "../../../cluster/state.ts";
 import { ReplyError } from "../../../resp/errors.ts";
-import type { CatalogEntry } from "../../../search/catalog.ts";
-import { entriesOf, type Request, type Response } from "../../../search/cluster/messages.ts";
-import { newestOf } from "../../../catalog/reconciliation.ts";
+import { Catalog, type CatalogEntry } from "../../../search/catalog.ts";
+import { entriesOf, type Lookup, type Request, type Response } from "../../../search/cluster/messages.ts";
+import { supersedes } from "../../../catalog/catalog.ts";
 import { activeMasters, countShardsWithSlots } from "../../../search/cluster/shard-slots.ts";
 import type { Operation } from "./operation.ts";
 import { isUnknownOperation, OLDER_RELEASE, type SearchPeers, throwIfFinal } from "./peers.ts";
@@ -19,13 +19,10 @@ export interface QuorumParts {
   readonly state: Readonly<ClusterState>;
 }
 
-/** @param done receives the newest entry in the responses, and the masters that have responded */
-export function askQuorum(
-  parts: QuorumParts,
-  operation: Operation,
-  request: Request,
-  done: (newest: CatalogEntry | undefined, responders: readonly ClusterNode[]) => void,
-): void {
+/** Receives the newest entries in the responses, and the masters that have responded. */
+export type OnQuorum = (newest: Catalog, responders: readonly ClusterNode[]) => void;
+
+export function askQuorum(parts: QuorumParts, operation: Operation, request: Request, done: OnQuorum): void {
   const masters = activeMasters(parts.state);
   const onResponses = (responses: readonly Response[]): void => {
     for (const [i, response] of responses.entries())
@@ -33,7 +30,7 @@ export function askQuorum(
     const responders = masters.filter((_, i) => responses[i]!.type === "entries");
     // The shards are counted now, because a master that was asked may have been replaced since.
     if (responders.length > 0 && 2 * responders.filter(hasSlots).length >= countShardsWithSlots(parts.state))
-      return done(newestOf(responses.flatMap(entriesOf)), responders);
+      return done(catalogOf(responses), responders);
     if (operation.retries.schedule(() => askQuorum(parts, operation, request, done))) return;
     const unresponsive = masters.filter((master) => !responders.includes(master));
     const failedMaster = unresponsive.find(hasSlots) ?? unresponsive[0];
@@ -48,6 +45,31 @@ export function askQuorum(
     TIMEOUT_MS,
     (responses) => operation.continue(() => onResponses(responses)),
   );
+}
+
+function catalogOf(responses: readonly Response[]): Catalog {
+  const catalog = new Catalog();
+  for (const entry of responses.flatMap(entriesOf))
+    if (supersedes(entry, catalog.get(entry.name))) catalog.put(entry, "replayed");
+  return catalog;
+}
+
+/**
+ * Reads the entries that have one of the names, or have it as an alias. An index that is found by its alias is then
+ * read by its name too, because the masters that have a later version without the alias have not returned it.
+ */
+export function lookUp(
+  parts: QuorumParts,
+  operation: Operation,
+  type: Lookup,
+  names: readonly string[],
+  done: OnQuorum,
+): void {
+  askQuorum(parts, operation, { type, name: names[0]!, others: names.slice(1) }, (newest, responders) => {
+    const found = newest.entries().flatMap(({ name }) => (names.includes(name) ? [] : name));
+    if (found.length === 0) done(newest, responders);
+    else lookUp(parts, operation, type, [...names, ...found], done);
+  });
 }
 
 /**
@@ -68,3 +90,6 @@ export function askArbiter(
 }
 
 export const hasSlots = ({ slotCount }: ClusterNode): boolean => slotCount > 0;
+
+export const areAllMasters = ({ state }: QuorumParts, responders: readonly ClusterNode[]): boolean =>
+  responders.filter(hasSlots).length >= Math.max(1, countShardsWithSlots(state));

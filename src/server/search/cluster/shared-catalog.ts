@@ -1,18 +1,28 @@
 // This node's catalog of database 0 as a part of the cluster's definitions: what peers read from it and write to it.
+import { monotonicMs } from "../../../io/clock.ts";
 import { digest } from "../../../io/hash.ts";
 import type { Catalog, CatalogEntry, Catalogs } from "../../../search/catalog.ts";
-import { supersedes } from "../../../catalog/catalog.ts";
+import { revisionNumberOf, supersedes } from "../../../catalog/catalog.ts";
 import { unavailable } from "../../../catalog/messages.ts";
 import type { Request, Response } from "../../../search/cluster/messages.ts";
 import { adoptEntries, pruneTombstones, summaryOf, tombstoneOf } from "../../../catalog/reconciliation.ts";
 import type { Conditions } from "../../base/conditions.ts";
 import { type Gates, NEEDS_DISK, NEEDS_WRITABLE, NEEDS_WRITES_UNPAUSED } from "../../base/gates.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
+import type { ReplicationMaster } from "../../replication/master.ts";
+import { requireCurrentReplicas } from "../../replication/pinned-replicas.ts";
 import type { ExecutionFrame } from "../../writes/frame.ts";
 import type { Pauses } from "../../writes/pauses.ts";
+import type { IndexMaintenance } from "../maintenance.ts";
 
 /** A change that too few replicas can acknowledge would make the master refuse its reads too. */
 const WRITE_GATES = NEEDS_WRITES_UNPAUSED | NEEDS_WRITABLE | NEEDS_DISK;
+
+/**
+ * A master applies SKIPINITIALSCAN only if the definition arrives this soon after the preparation of its FT.CREATE.
+ * That command waits longer (RETRY_WINDOW_MS) for a missing master, so no key that is written after its reply is skipped.
+ */
+const SKIP_WINDOW_MS = 3000;
 
 const READ_ONLY = unavailable("does not accept writes");
 
@@ -22,6 +32,8 @@ interface SharedCatalogParts {
   readonly conditions: Conditions;
   readonly frame: ExecutionFrame;
   readonly gates: Gates;
+  readonly maintenance: IndexMaintenance;
+  readonly master: Pick<ReplicationMaster, "replicas">;
   readonly pauses: Pauses;
   readonly scripting: { readonly busy: unknown };
 }
@@ -29,6 +41,8 @@ interface SharedCatalogParts {
 export class SharedCatalog {
   readonly catalog: Catalog;
   #digest: string | undefined;
+  /** The end of SKIP_WINDOW_MS for each name that is being created, on the monotonic clock. */
+  readonly #skipsUntilMs = new Map<string, number>();
 
   constructor(private readonly parts: SharedCatalogParts) {
     const { catalogs, cluster, frame } = parts;
@@ -55,6 +69,13 @@ export class SharedCatalog {
     this.parts.frame.run(() => {
       adoptEntries(this.catalog, entries, keepsDefinitions);
       pruneTombstones(this.catalog);
+      for (const [name, untilMs] of this.#skipsUntilMs) {
+        const { definition, version } = this.catalog.get(name) ?? {};
+        const isLate = monotonicMs() > untilMs;
+        if (isLate || definition !== undefined) this.#skipsUntilMs.delete(name);
+        if (!isLate && definition?.skipsInitialScan === true && revisionNumberOf(version!) === 0)
+          this.parts.maintenance.skipScan(name);
+      }
     });
     return true;
   }
@@ -64,18 +85,24 @@ export class SharedCatalog {
       case "read":
       case "prepare":
       case "prepareExtended":
-        return this.#entriesOf([request]);
+      case "prepareRelease5":
+      case "prepareSkip":
+        if (request.type === "prepareRelease5" || request.type === "prepareSkip")
+          requireCurrentReplicas(this.parts.master.replicas);
+        if (request.type === "prepareSkip") this.#expectSkip(request.name);
+        return {
+          type: "entries",
+          entries: this.catalog.entriesAbout([request.name, ...(request.others ?? [])]),
+        };
       case "write":
       case "create":
         return this.adopt(request.entries, request.type === "create")
           ? this.#entriesOf(request.entries)
           : READ_ONLY;
-      case "replace": {
-        const [base] = request.entries;
-        const known = base && this.catalog.get(base.name);
-        if (known !== undefined && supersedes(known, base)) return this.#entriesOf([known]);
-        return this.adopt(request.entries) ? this.#entriesOf(request.entries.slice(-1)) : READ_ONLY;
-      }
+      case "replace":
+        return this.#isOutdated(request.entries) || this.adopt(request.entries)
+          ? this.#entriesOf(request.entries.slice(-1))
+          : READ_ONLY;
       case "compare":
         return request.digest === this.digest
           ? { type: "equal" }
@@ -83,6 +110,26 @@ export class SharedCatalog {
       default:
         return request satisfies never;
     }
+  }
+
+  #expectSkip(name: string): void {
+    const atMs = monotonicMs();
+    for (const [each, untilMs] of this.#skipsUntilMs) if (untilMs < atMs) this.#skipsUntilMs.delete(each);
+    if (this.catalog.resolve(name) === undefined) this.#skipsUntilMs.set(name, atMs + SKIP_WINDOW_MS);
+  }
+
+  /** True if this node has a newer version of a base, or another index with an alias that a revision adds. */
+  #isOutdated(entries: readonly CatalogEntry[]): boolean {
+    const bases = new Map(entries.toReversed().map((entry) => [entry.name, entry]));
+    const added = entries.flatMap(({ name, definition }) => {
+      const before = new Set(bases.get(name)!.definition?.aliases);
+      return definition?.aliases.filter((alias) => !before.has(alias)) ?? [];
+    });
+    const known = [
+      ...[...bases.keys()].flatMap((name) => this.catalog.get(name) ?? []),
+      ...this.catalog.entriesAbout(added),
+    ];
+    return known.some((entry) => supersedes(entry, bases.get(entry.name)));
   }
 
   /**

@@ -366,6 +366,8 @@ scenario(
     const master = survivor.servers.indexOf(survivor.masters[0]!);
     await survivor.must(master, "FUNCTION", "LOAD", LIBRARY);
     await survivor.must(master, "FT.CREATE", "idx", "PREFIX", 1, "doc", "SCHEMA", "n", "NUMERIC");
+    await survivor.must(master, "FT.ALIASADD", "live", "idx");
+    await survivor.must(master, "FT.SYNUPDATE", "idx", "g", "car");
     await disaster.must("HSET", "doc", "n", 1);
     const path = `${BACKUP}-2`;
     await takeBackup({ host: survivor.ip, port: FIRST_PORT }, path);
@@ -396,7 +398,8 @@ scenario(
     await sim.sleep(3000); // for the masters to compare their indexes
     for (const i of survivor.servers.keys()) {
       expect(await survivor.call(i, "FCALL", "one", 0)).toBe(1);
-      expect(await survivor.call(i, "FT.SEARCH", "idx", "*", "NOCONTENT")).toEqual([1, "doc"]);
+      expect(await survivor.call(i, "FT.SEARCH", "live", "*", "NOCONTENT")).toEqual([1, "doc"]);
+      expect(await survivor.call(i, "FT.SYNDUMP", "idx")).toEqual(["car", ["g"]]);
     }
   },
 );

@@ -141,14 +141,12 @@ describe("RediSearch's global data", () => {
   });
 
   test.each([
-    [/search index i: .*FILTER/, changed({ filter: "@n > 1" })],
+    [/search index i: .*Unknown function/, changed({ filter: "other(@n)" })],
     [/search index i: .*NOFREQS/, changed({ flags: 0x43 })],
     [/search index i: .*LANGUAGE chinese/, changed({ language: 4 })],
     [/search index i: its LANGUAGE/, changed({ language: 99 })],
     [/search index i: its LANGUAGE/, indexesRecord(17, { ...PLAIN, language: 9 })],
     [/search index i: .*GEOSHAPE/, changed({ fields: [{ name: "g", type: "GEOSHAPE" }] })],
-    [/search index i: synonyms/, changed({ synonyms: ["car"] })],
-    [/search alias other: aliases/, changed({ aliases: ["other"] })],
     [/search dictionary slang: dictionaries/, dictionariesRecord({ slang: ["yo"] })],
     [/module data \(type ft_index0\)/, indexesRecord(28, PLAIN)],
   ])("is refused with %p", (message, record) => {
@@ -176,13 +174,31 @@ test("RediSearch's commands create, extend, restore and drop an index, and can b
   expect(apply(..."_FT._ALTERIFNX i SKIPINITIALSCAN schema add a as b tag".split(" "))).toEqual([
     definitionOf("i SCHEMA n NUMERIC a AS b TAG"),
   ]);
-  expect(() => apply("_FT.SYNUPDATE", "i", "group", "car")).toThrow("search index i: synonyms");
   expect(() => apply("_FT._RESTOREIFNX", "SCHEMA", "26", serialized.slice(0, -1))).toThrow("truncated");
   expect(() => apply("FT._DROPINDEXIFX", "i", "dd")).toThrow("without a DEL");
   expect(() => apply("FT._DROPIFX", "i")).toThrow("without a DEL");
   expect(apply("FT._DROPIFX", "other", "KEEPDOCS")).toHaveLength(1);
   expect(apply("FT._DROPINDEXIFX", "other")).toHaveLength(1);
   expect(apply("_FT._DROPINDEXIFX", "i", "_FORCEKEEPDOCS")).toEqual([]);
+});
+
+test("RediSearch's commands change aliases and synonyms, and reach an index by its alias", () => {
+  const indexes = new SourceIndexes(false);
+  const apply = (...lines: string[]): IndexDefinition[] => {
+    for (const line of lines) indexes.applyRediSearch(line.split(" "), codec);
+    return indexes.copied().map(({ definition }) => definition);
+  };
+  const expectAfter = (line: string, ...expected: string[]): void =>
+    expect(new Set(apply(line, line))).toEqual(new Set(expected.map((each) => definitionOf(each))));
+  apply("_FT.CREATE i SCHEMA t TEXT", "_FT.CREATE j LANGUAGE_FIELD l SCHEMA t TEXT");
+  const j = "LANGUAGE_FIELD l SCHEMA t TEXT";
+  expectAfter("_FT._ALIASADDIFNX a i", "i ALIASES 1 a SCHEMA t TEXT", `j ${j}`);
+  expectAfter("_FT.ALIASUPDATE a j", "i SCHEMA t TEXT", `j ALIASES 1 a ${j}`);
+  apply("_FT._ALIASADDIFNX b i", "_FT._ALTERIFNX b SCHEMA ADD n GEO", "_FT._DROPINDEXIFX a");
+  expectAfter("_FT.SYNUPDATE b g SKIPINITIALSCAN X y", "i ALIASES 1 b SYNONYMS g 2 x y SCHEMA t TEXT n GEO");
+  expectAfter("_FT._ALIASDELIFX b", "i SYNONYMS g 2 x y SCHEMA t TEXT n GEO");
+  const words = Array.from({ length: 10_001 }, (_, n) => n).join(" ");
+  expect(() => apply(`_FT.SYNUPDATE i g ${words}`)).toThrow(/search index i: .*10000 words/);
 });
 
 function damage(random: Random, original: Uint8Array): Uint8Array {

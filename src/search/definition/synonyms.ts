@@ -1,0 +1,39 @@
+// The synonym groups of an index. They expand the words of a query, so the index's entries do not depend on them.
+import { ReplyError } from "../../resp/errors.ts";
+import { lowerCase } from "../analysis/terms.ts";
+import { MAX_SYNONYMS } from "./limits.ts";
+import type { Synonyms } from "./model.ts";
+
+/** Merges the lists that have the same group ID. Throws a ReplyError. */
+export function mergeSynonyms(lists: Iterable<readonly [id: string, words: readonly string[]]>): Synonyms {
+  const groups = new Map<string, Set<string>>();
+  let count = 0;
+  for (const [id, words] of lists)
+    for (const word of words.map(lowerCase)) {
+      const group = groups.get(id) ?? new Set();
+      if (!group.has(word) && ++count > MAX_SYNONYMS)
+        throw new ReplyError(`Index is limited to ${MAX_SYNONYMS} words in synonym groups`);
+      groups.set(id, group.add(word));
+    }
+  return new Map([...groups.keys()].toSorted().map((id) => [id, [...groups.get(id)!].toSorted()]));
+}
+
+const groupTables = new WeakMap<Synonyms, ReadonlyMap<string, readonly string[]>>();
+
+/** Returns the IDs of each word's groups. */
+export function groupsByWord(synonyms: Synonyms): ReadonlyMap<string, readonly string[]> {
+  const known = groupTables.get(synonyms);
+  if (known !== undefined) return known;
+  const table = new Map<string, string[]>();
+  for (const [id, words] of synonyms)
+    for (const word of words) (table.get(word) ?? table.set(word, []).get(word)!).push(id);
+  groupTables.set(synonyms, table);
+  return table;
+}
+
+/** Returns the other words of all groups that contain a lower-case word. */
+export function synonymsOf(synonyms: Synonyms, word: string): string[] {
+  const ids = groupsByWord(synonyms).get(word);
+  if (ids === undefined) return [];
+  return [...new Set(ids.flatMap((id) => synonyms.get(id)!))].filter((other) => other !== word);
+}
