@@ -29,12 +29,17 @@ export class Catalog extends VersionedCatalog<IndexDefinition> {
     return isIndex(entry) ? entry : this.holdersOf(name)[0];
   }
 
-  /** Returns the indexes with an alias, sorted by name. There are several only while a switch is incomplete. */
+  /**
+   * Returns the indexes with an alias, the newest first. There are several during a switch, and if a single node has
+   * brought the alias into a cluster. Such a node's indexes count as the oldest.
+   */
   holdersOf(alias: string): readonly IndexEntry[] {
     if (this.#holders === undefined) {
       const holders = (this.#holders = new Map<string, IndexEntry[]>());
       const indexes = this.entries().filter(isIndex);
-      for (const entry of indexes.toSorted((a, b) => (a.name < b.name ? -1 : 1)))
+      for (const entry of indexes.toSorted(
+        (a, b) => b.version.counter - a.version.counter || (a.name < b.name ? -1 : 1),
+      ))
         for (const each of entry.definition.aliases) holders.set(each, [...(holders.get(each) ?? []), entry]);
     }
     return this.#holders.get(alias) ?? [];

@@ -12,7 +12,7 @@ export function definitionWords(definition: IndexDefinition): string[] {
   return [
     name,
     ...(aliases.length > 0 ? ["ALIASES", ...counted(aliases)] : []),
-    ...[...synonyms].flatMap(([id, words]) => ["SYNONYMS", id, ...counted(words)]),
+    ...[...synonyms].flatMap(([id, words]) => ["SYNONYMS", id].concat(counted(words))),
     ...creationWords(definition).slice(1),
   ];
 }
