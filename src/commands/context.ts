@@ -427,6 +427,9 @@ export interface Replication {
 /** Replies, blocks the client until it can reply, or throws a ReplyError. `words` are the request's arguments. */
 type SearchHandler = (client: Client, words: readonly string[], reply: Reply) => void;
 
+/** The commands that FT.PROFILE can wrap. */
+export type QueryKind = "search" | "aggregate" | "hybrid";
+
 /** The search indexes. All texts are byte strings. */
 export interface Search {
   readonly alter: SearchHandler;
@@ -439,6 +442,8 @@ export interface Search {
   readonly search: SearchHandler;
   readonly tagValues: SearchHandler;
   aggregate(client: Client, kind: "aggregate" | "hybrid", words: readonly string[], reply: Reply): void;
+  /** `words` are the arguments of the wrapped command. */
+  profile(client: Client, kind: QueryKind, isLimited: boolean, words: readonly string[], reply: Reply): void;
   readonly cursor: SearchHandler;
   /** REPLCONF SEARCH, the request of another node of the cluster. */
   readonly serve: SearchHandler;

@@ -131,6 +131,8 @@ export class PermissionCheck {
     if (denial !== undefined) return denial;
     const isAlwaysAllowed = (this.table.flags[row.id]! & flagBit.no_auth) !== 0;
     if (!isAlwaysAllowed && !allowsCommand(selector, row.id, args)) return COMMAND_DENIED;
+    const wrapped = wrappedRow(this.table, row, args);
+    if (wrapped !== undefined && !allowsCommand(selector, wrapped.id, args)) return COMMAND_DENIED;
     if (row.command.needsAllKeys === true && !selector.keys.includes("*", READ_WRITE)) return ALL_KEYS_DENIED;
     const found = this.#keys;
     for (let n = 0; n < found.count; n++) {
@@ -146,6 +148,12 @@ export class PermissionCheck {
 /** True if the selector allows the command, and all databases if the command needs them. */
 export const allowsRow = ({ commands, databases }: Selector, { id, command }: Row): boolean =>
   commands.allowed[id] === 1 && (command.databases !== "all" || databases === undefined);
+
+/** Returns the row of the other command that a request runs, if any. */
+export function wrappedRow(table: CommandTable, { command }: Row, args: Args): Row | undefined {
+  const name = command.wraps?.(args);
+  return name === undefined ? undefined : table.rows.find(({ fullName }) => fullName === name);
+}
 
 function usesSelectedDatabase(row: Row): boolean {
   const { keys, databases } = row.command;

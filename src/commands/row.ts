@@ -164,6 +164,8 @@ export interface Command {
    * rule that is older than the command, such as `+@all -@hash`, must not open a way around their denial.
    */
   readonly equivalents?: readonly string[];
+  /** Returns the full name of another command that the request runs. The user needs the permission for both. */
+  readonly wraps?: (args: Args) => string | undefined;
   /** The version of Redis, or of the module if the command has the flag `module`. */
   readonly since: string;
   /** Starts with the big-O formula, if one applies. Like all prose in a row, it is never a peer's text. */

@@ -4,7 +4,7 @@ import { ReplyError, wrongArgumentCount } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import type { AliasCommand } from "../../search/aliases.ts";
 import { writeName } from "../../search/results/reply.ts";
-import type { Context } from "../context.ts";
+import type { Context, QueryKind } from "../context.ts";
 
 /** A request is copied to the JavaScript heap before it is parsed. */
 const MAX_REQUEST_BYTES = 64 * 2 ** 20;
@@ -75,6 +75,27 @@ export function aggregate({ client, server }: Context, args: Args, reply: Reply)
 
 export function hybrid({ client, server }: Context, args: Args, reply: Reply): void {
   server.search.aggregate(client, "hybrid", wordsOf(args, "FT.HYBRID", 2), reply);
+}
+
+const QUERY_KINDS: readonly QueryKind[] = ["search", "aggregate", "hybrid"];
+
+const profiledKind = (args: Args): QueryKind | undefined =>
+  QUERY_KINDS.find((kind) => args.count > 2 && args.is(2, kind.toUpperCase()));
+
+export function profiledCommand(args: Args): string | undefined {
+  const kind = profiledKind(args);
+  return kind && `ft.${kind}`;
+}
+
+export function profile({ client, server }: Context, args: Args, reply: Reply): void {
+  const words = wordsOf(args, "FT.PROFILE", 4);
+  const kind = profiledKind(args);
+  if (kind === undefined) throw new ReplyError("No `SEARCH`, `AGGREGATE`, or `HYBRID` provided");
+  const isLimited = args.is(3, "LIMITED");
+  if (!args.is(isLimited ? 4 : 3, "QUERY")) throw new ReplyError("The QUERY keyword is expected");
+  const query = words.toSpliced(1, isLimited ? 3 : 2);
+  if (query.length < 2) throw wrongArgumentCount("FT.PROFILE");
+  server.search.profile(client, kind, isLimited, query, reply);
 }
 
 export function tagValues({ client, server }: Context, args: Args, reply: Reply): void {

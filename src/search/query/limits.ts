@@ -28,3 +28,6 @@ export const MAX_ARGUMENTS = 16_384;
 
 /** Each of LIMIT's two arguments. */
 export const MAX_RESULTS = 1_000_000;
+
+/** The query's tree in FT.EXPLAIN and FT.PROFILE. */
+export const MAX_EXPLANATION_BYTES = 4 * 2 ** 20;

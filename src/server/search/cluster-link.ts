@@ -6,6 +6,7 @@ import type { Catalog } from "../../search/catalog.ts";
 import type { IndexDefinition } from "../../search/definition/model.ts";
 import type { ClientConnection } from "../connections/client.ts";
 import type { AggregationKind } from "./aggregations.ts";
+import type { Profile } from "./profile.ts";
 
 /**
  * Returns true if it has blocked the client, and false if this node must act alone. May throw a
@@ -33,6 +34,7 @@ export interface ClusterSearch {
     client: ClientConnection,
     kind: "search" | "tagvals" | AggregationKind,
     words: readonly string[],
+    profile?: Profile,
   ): boolean;
   /** `words` are the arguments of FT.CURSOR. */
   cursor(client: ClientConnection, database: number, words: readonly string[]): boolean;

@@ -1,10 +1,10 @@
 // Runs the search commands. In a cluster, a request for an index of database 0 first goes to the module that asks the
 // other nodes. The owner of a pinned database answers alone.
-import type { Client, Search } from "../../commands/context.ts";
+import type { Client, QueryKind, Search } from "../../commands/context.ts";
 import type { PinnedDatabases } from "../../engine/keyspace/pinned-databases.ts";
 import { stageOf } from "../../engine/keyspace/staging.ts";
 import type { Memory } from "../../engine/memory.ts";
-import type { Visibility } from "../../engine/search/model.ts";
+import type { Scan, Visibility } from "../../engine/search/model.ts";
 import { monotonicMs, nowMs } from "../../io/clock.ts";
 import { randomHex } from "../../io/random.ts";
 import type { Log } from "../../io/serving/log.ts";
@@ -51,6 +51,7 @@ import { deferReply } from "./deferred-reply.ts";
 import type { DocumentDeletions } from "./deletions.ts";
 import { deadline, type Indexes } from "./indexes.ts";
 import type { IndexMaintenance } from "./maintenance.ts";
+import { Profile } from "./profile.ts";
 import type { IndexScope } from "./scope.ts";
 
 /** FT.CREATE refuses more indexes in a database, because every write is compared with the prefixes of each. */
@@ -78,9 +79,17 @@ const CANNOT_DELETE_AT_ONCE = new ReplyError(
 );
 
 interface ParsedQuery {
+  readonly queries?: readonly Scan[];
   readonly limitMs: number;
   /** Writes the reply, or throws a ReplyError. */
   readonly run: (reply: Reply, isOverdue: () => boolean) => void;
+}
+
+function profiled(profile: Profile, parse: (definition: IndexDefinition) => ParsedQuery): typeof parse {
+  return profile.parser((definition) => {
+    const query = parse(definition);
+    return { ...query, run: (reply, isOverdue) => profile.write(reply, (out) => query.run(out, isOverdue)) };
+  });
 }
 
 interface SearchParts {
@@ -277,14 +286,15 @@ export class NodeSearch implements Search {
     writeInfo(reply, definition, this.parts.indexes.of(database).stats(definition.name, visibility));
   }
 
-  search(client: Client, words: readonly string[], reply: Reply): void {
+  search(client: Client, words: readonly string[], reply: Reply, profile?: Profile): void {
     const database = this.parts.scope.ofQuery(client, "ft.search", words[0]!);
-    if (this.#clusterOf(database)?.query(connectionOf(client), "search", words) === true) return;
+    if (this.#clusterOf(database)?.query(connectionOf(client), "search", words, profile) === true) return;
     const indexes = this.parts.indexes.of(database);
-    this.#whenReady(client, database, words[0]!, reply, (definition) => {
+    this.#whenReady(client, database, words[0]!, reply, profile, (definition) => {
       const visibility = this.#visibility(client, "ft.search", definition, database);
       const request = parseSearch(definition, words.slice(1));
       return {
+        queries: [request],
         limitMs: indexes.timeLimitMs(request, visibility),
         run: (out, isOverdue) =>
           writeResults(out, request, indexes.search(definition.name, request, visibility, isOverdue)),
@@ -292,15 +302,22 @@ export class NodeSearch implements Search {
     });
   }
 
-  aggregate(client: Client, kind: AggregationKind, words: readonly string[], reply: Reply): void {
+  aggregate(
+    client: Client,
+    kind: AggregationKind,
+    words: readonly string[],
+    reply: Reply,
+    profile?: Profile,
+  ): void {
     const { aggregations, indexes, scope } = this.parts;
     const database = scope.ofQuery(client, `ft.${kind}`, words[0]!);
-    if (this.#clusterOf(database)?.query(connectionOf(client), kind, words) === true) return;
+    if (this.#clusterOf(database)?.query(connectionOf(client), kind, words, profile) === true) return;
     const startedAtMs = monotonicMs();
-    this.#whenReady(client, database, words[0]!, reply, (definition) => {
+    this.#whenReady(client, database, words[0]!, reply, profile, (definition) => {
       const request = aggregations.parse(client.user, kind, definition, words.slice(1), database);
       const { plan, visibility } = request;
       return {
+        queries: plan.queries,
         limitMs: indexes.timeLimitMs(plan, visibility),
         run: (out, isOverdue) => {
           const part = aggregations.part(definition.name, plan, visibility, isOverdue, database);
@@ -310,11 +327,17 @@ export class NodeSearch implements Search {
     });
   }
 
+  profile(client: Client, kind: QueryKind, isLimited: boolean, words: readonly string[], reply: Reply): void {
+    const profile = new Profile(isLimited);
+    if (kind === "search") this.search(client, words, reply, profile);
+    else this.aggregate(client, kind, words, reply, profile);
+  }
+
   tagValues(client: Client, words: readonly string[], reply: Reply): void {
     const database = this.parts.scope.ofQuery(client, "ft.tagvals", words[0]!);
     if (this.#clusterOf(database)?.query(connectionOf(client), "tagvals", words) === true) return;
     const indexes = this.parts.indexes.of(database);
-    this.#whenReady(client, database, words[0]!, reply, (definition) => {
+    this.#whenReady(client, database, words[0]!, reply, undefined, (definition) => {
       const visibility = this.#visibility(client, "ft.tagvals", definition, database);
       const field = tagFieldOf(definition, words[1]);
       return {
@@ -338,8 +361,10 @@ export class NodeSearch implements Search {
     database: number,
     name: string,
     reply: Reply,
-    parse: (definition: IndexDefinition) => ParsedQuery,
+    profile: Profile | undefined,
+    parseQuery: (definition: IndexDefinition) => ParsedQuery,
   ): void {
+    const parse = profile === undefined ? parseQuery : profiled(profile, parseQuery);
     const { blockedClients, conditions, router, scripting } = this.parts;
     const indexes = this.parts.indexes.of(database);
     const definition = this.#definition(database, name);

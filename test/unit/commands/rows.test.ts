@@ -59,6 +59,7 @@ const LOOSE_ARITY: ReadonlySet<string> = new Set([
   "ft.dropindex",
   "ft.hybrid",
   "ft.info",
+  "ft.profile",
   "ft.search",
   "ft.tagvals",
   "geohash",

@@ -5,7 +5,7 @@ import { READ, READ_WRITE } from "../../../acl/pattern-set.ts";
 import type { User } from "../../../acl/users.ts";
 import { requestDenied, sortPatternDenied } from "../../../commands/acl/denials.ts";
 import { commandTable } from "../../../commands/families.ts";
-import { PermissionCheck } from "../../../commands/permissions.ts";
+import { PermissionCheck, wrappedRow } from "../../../commands/permissions.ts";
 import { findSourceAndStoreKeys, findSourceKey, readSort } from "../../../commands/sort/request.ts";
 import { type Row, UNKNOWN } from "../../../commands/table.ts";
 import type { Args } from "../../../engine/args.ts";
@@ -46,7 +46,8 @@ export function refusalOf(client: Requester, id: number, args: Args): ReplyError
   const denial = permissions.denial(client.user, client.profile.database, id, args);
   if (denial !== undefined) return requestDenied(denial, row);
   const { findKeys, equivalents } = row.command;
-  if (equivalents !== undefined && !canUseAllKeys(client, row)) return UNNAMED_KEYS_DENIED;
+  if (equivalents !== undefined && !canUseAllKeys(client, wrappedRow(commandTable, row, args) ?? row))
+    return UNNAMED_KEYS_DENIED;
   const selectsByLabels = row.group === "timeseries" && row.command.coversCluster === true;
   if (selectsByLabels && !permissions.canReadAllKeys(client.user, client.profile.database, id, args))
     return LABELS_DENIED;

@@ -18,6 +18,7 @@ import type { AggregationKind } from "../aggregations.ts";
 import type { ClusterSearch, Revision } from "../cluster-link.ts";
 import { deferReply } from "../deferred-reply.ts";
 import type { Indexes } from "../indexes.ts";
+import type { Profile } from "../profile.ts";
 import type { NodeSearch } from "../search.ts";
 import type { Coordinator } from "./coordinator.ts";
 import type { PeerRequests } from "./peer-requests.ts";
@@ -67,6 +68,7 @@ export class ClusterCommands implements ClusterSearch {
     client: ClientConnection,
     kind: "search" | "tagvals" | AggregationKind,
     [name = "", ...words]: readonly string[],
+    profile?: Profile,
   ): boolean {
     const { coordinator, indexes, shared } = this.parts;
     const isReady = (): boolean =>
@@ -75,10 +77,10 @@ export class ClusterCommands implements ClusterSearch {
     if (this.#actsAlone(client, isReady)) return false;
     return this.#block(client, "read", (operation) =>
       kind === "search"
-        ? coordinator.search(operation, client.user, name, words)
+        ? coordinator.search(operation, client.user, name, words, profile)
         : kind === "tagvals"
           ? coordinator.tagValues(operation, client.user, name, words)
-          : coordinator.aggregate(operation, client.user, kind, name, words),
+          : coordinator.aggregate(operation, client.user, kind, name, words, profile),
     );
   }
 

@@ -30,6 +30,7 @@ import type { SearchAccess } from "../access.ts";
 import type { AggregationKind, Aggregations } from "../aggregations.ts";
 import type { Revision } from "../cluster-link.ts";
 import type { Indexes } from "../indexes.ts";
+import type { Profile } from "../profile.ts";
 import { Alteration } from "./alteration.ts";
 import { Gathering, type Inquiry } from "./gathering.ts";
 import type { Operation } from "./operation.ts";
@@ -59,8 +60,8 @@ export class Coordinator {
   constructor(private readonly parts: CoordinatorParts) {}
 
   /** @param words the arguments after the name */
-  search(operation: Operation, user: User, name: string, words: readonly string[]): void {
-    this.#read<Results>(operation, name, (definition) => {
+  search(operation: Operation, user: User, name: string, words: readonly string[], profile?: Profile): void {
+    this.#query<Results>(operation, name, profile, (definition) => {
       this.parts.access.patterns(user, "ft.search", definition);
       const request = parseSearch(definition, words);
       return {
@@ -86,10 +87,11 @@ export class Coordinator {
     kind: AggregationKind,
     name: string,
     words: readonly string[],
+    profile?: Profile,
   ): void {
     const { aggregations, indexes } = this.parts;
     const startedAtMs = monotonicMs();
-    this.#read<Table>(operation, name, (definition) => {
+    this.#query<Table>(operation, name, profile, (definition) => {
       const request = aggregations.parse(user, kind, definition, words);
       return {
         question: { operation: kind, user: nameOf(this.parts.users, user), words },
@@ -102,6 +104,27 @@ export class Coordinator {
             .toSorted((a, b) => Number(a.from > b.from) - Number(a.from < b.from))
             .map(({ value }) => value);
           operation.end((reply) => aggregations.reply(reply, request, parts, startedAtMs));
+        },
+      };
+    });
+  }
+
+  /** Like `#read`, for a command that FT.PROFILE can wrap. */
+  #query<Value extends Results | Table>(
+    operation: Operation,
+    name: string,
+    profile: Profile | undefined,
+    plan: (definition: IndexDefinition) => Plan<Value>,
+  ): void {
+    if (profile === undefined) return this.#read(operation, name, plan);
+    operation.wrapReply = (write) => (reply) => profile.write(reply, write);
+    this.#read<Value>(operation, name, (definition) => {
+      const inquiry = profile.parser(plan)(definition);
+      return {
+        ...inquiry,
+        done: (answers) => {
+          profile.onAnswers(answers);
+          inquiry.done(answers);
         },
       };
     });

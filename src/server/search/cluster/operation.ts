@@ -1,13 +1,15 @@
 // One search command while other nodes work on it. It proceeds in steps, each of which follows some responses.
 import { ReplyError } from "../../../resp/errors.ts";
-import type { Reply } from "../../../resp/reply.ts";
 import { Retries } from "../../catalogs/retries.ts";
+import type { Write } from "../deferred-reply.ts";
 
 /** Receives the reply, or the error that takes its place. */
-export type OnEnd = (result: ((reply: Reply) => void) | ReplyError) => void;
+export type OnEnd = (result: Write | ReplyError) => void;
 
 export class Operation {
   readonly retries: Retries;
+  /** Makes the reply part of a larger one. */
+  wrapReply: ((write: Write) => Write) | undefined;
 
   constructor(
     windowMs: number,
@@ -30,6 +32,6 @@ export class Operation {
   readonly end: OnEnd = (result) => {
     if (this.retries.isStopped) return;
     this.retries.stop();
-    this.onEnd(result);
+    this.onEnd(result instanceof ReplyError ? result : (this.wrapReply?.(result) ?? result));
   };
 }

@@ -91,3 +91,14 @@ scenario("a user of the proxy without database 0 does not reach its indexes", as
   ]);
   expect(await run(client, `${CREATE}, ${SEARCH}`)).toEqual(["OK", [0]]);
 });
+
+scenario("the proxy allows a profile only with the permission for the wrapped command", async (sim) => {
+  const users = { default: "on nopass ~* &* +@all -ft.aggregate" };
+  const { proxy } = await startBoth(sim, { users });
+  const client = await proxy.connect(2);
+  await run(client, `${CREATE}, ${DOCUMENTS}`);
+  expect(await run(client, "FT.PROFILE i SEARCH QUERY * LIMIT 0 0, FT.PROFILE i AGGREGATE QUERY *")).toEqual([
+    [[3], expect.arrayContaining(["Shards"])],
+    expect.stringMatching("NOPERM"),
+  ]);
+});

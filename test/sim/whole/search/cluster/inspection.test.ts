@@ -1,0 +1,20 @@
+// Profiles and explanations of queries across three shards.
+import { expect } from "bun:test";
+import type { Plain } from "../../../../support/resp.ts";
+import { valueIn } from "../../../../support/search/bare-node.ts";
+import { scenario } from "../../steps.ts";
+import { KEYS, run, startWithIndex } from "./steps.ts";
+
+scenario("a profile has the whole result, and the counts of each shard", async (sim) => {
+  const cluster = await startWithIndex(sim, { replicas: 1 });
+  for (const server of cluster.servers)
+    for (const kind of ["SEARCH", "AGGREGATE"]) {
+      const [result, profile] = (await run(server, `FT.PROFILE i ${kind} QUERY * LIMIT 0 2`)) as Plain[];
+      expect(result).toEqual(await run(server, `FT.${kind} i * LIMIT 0 2`));
+      const shards = valueIn(profile!, "Shards") as Plain[];
+      expect(new Set(shards.map((shard) => valueIn(shard, "Shard ID"))).size).toBe(3);
+      for (const shard of shards)
+        expect((shard as Plain[]).slice(2)).toEqual(["Total results", KEYS.length / 3, "Returned rows", 2]);
+      expect(Number(valueIn(valueIn(profile!, "Coordinator")!, "Fan-out time"))).toBeGreaterThan(0);
+    }
+});
