@@ -1,5 +1,5 @@
-// Lists the tags of a field that at least one visible document has.
-import { SEARCH_RANGE_BYTES, SLOT_COUNT } from "../../abi";
+// Lists the tags of a field that at least one permitted document has.
+import { SEARCH_RANGE_BYTES } from "../../abi";
 import { equal } from "../../base/bytes";
 import { Scratch } from "../../heap/scratch";
 import { Item } from "../../table/item";
@@ -15,7 +15,6 @@ import { Request, Run } from "./run";
  * the field's range of the dictionary. Returns 0, or the SEARCH_ constant for which the request failed.
  */
 export function listTags(run: Run, index: SearchIndex, request: Request, list: Scratch): i32 {
-  if (request.slotsAt != 0) hideOtherSlots(request);
   run.begin(index, request);
   const range = changetype<Pattern>(request.filter().body()).text();
   const dictionary = index.dictionary();
@@ -29,15 +28,4 @@ export function listTags(run: Run, index: SearchIndex, request: Request, list: S
     if (address != 0) store<usize>(address, item);
   }
   return run.failure;
-}
-
-/** `countPermitted` ignores the visible slots, so this turns their bitmap into one of all slots to hide. */
-function hideOtherSlots(request: Request): void {
-  for (let i: u32 = 0; i < (<u32>SLOT_COUNT) >> 3; i++) {
-    const at = request.part(request.slotsAt + i);
-    const hidden: u8 = request.hiddenSlotsAt == 0 ? 0 : load<u8>(request.part(request.hiddenSlotsAt + i));
-    store<u8>(at, ~load<u8>(at) | hidden);
-  }
-  request.hiddenSlotsAt = request.slotsAt;
-  request.slotsAt = 0;
 }

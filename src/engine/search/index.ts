@@ -202,21 +202,19 @@ export class EngineIndex {
         visit(resultText(memory).slice(abi.SEARCH_RANGE_BYTES));
       }
     };
-    this.#run(
-      query,
-      visibility,
-      this.#contextOf(query, visibility, isOverdue),
-      isOverdue,
-      read,
-      "searchTags",
-    );
+    const context = { permitted: EMPTY_CORPUS, hiddenSlots: this.#invisibleSlots(visibility) };
+    this.#run(query, visibility, context, isOverdue, read, "searchTags");
+  }
+
+  #invisibleSlots({ slots }: Visibility): Uint8Array | undefined {
+    const hidden = this.#hidden?.bitmap;
+    return slots?.map((bits, i) => ~bits | (hidden?.[i] ?? 0)) ?? hidden;
   }
 
   /** Counts the visible documents, and those with each term of a filter. With `slots`, it tests every document. */
   statistics(filter: Filter, visibility: Visibility, isOverdue: () => boolean): Statistics {
-    const hidden = this.#hidden?.bitmap;
     const permitted = this.#corpusOf(visibility, isOverdue);
-    const hiddenSlots = visibility.slots?.map((bits, i) => ~bits | (hidden?.[i] ?? 0)) ?? hidden;
+    const hiddenSlots = this.#invisibleSlots(visibility);
     const query = { ...COUNT_ALL, filter, order: { by: "terms" } } as const;
     const read = (): Hits["hits"] => readHits(this.memory, COUNT_ALL, isOverdue);
     const hits = this.#run(query, visibility, { permitted, hiddenSlots }, isOverdue, read);

@@ -43,6 +43,21 @@ describe("HIGHLIGHT", () => {
     expect(rewritten("fig", "fig", "INFIELDS 1 name HIGHLIGHT")).toBe("fig");
   });
 
+  test("synonyms and the words of a query with a slop get tags", () => {
+    must("FT.SYNUPDATE i fruit fig date");
+    expect(rewritten("date or plum", "fig plum", "SLOP 1 INORDER HIGHLIGHT TAGS [ ]")).toBe(
+      "[date] or [plum]",
+    );
+  });
+
+  test("a document's own language selects its stemmer", () => {
+    must("FT.DROPINDEX i; FT.CREATE i LANGUAGE_FIELD language SCHEMA t TEXT");
+    const search = (): Plain => rewritten("Katzen walking", "~katz ~walk", "HIGHLIGHT TAGS [ ]");
+    expect(search()).toBe("Katzen [walking]");
+    must("HSET d language german");
+    expect(search()).toBe("[Katzen] walking");
+  });
+
   test("each field matches by its own options, and only TEXT fields change", () => {
     const fields = ["t", "name", "plain", "body", "note", "tag", "other"];
     must(`HSET d ${fields.map((field) => `${field} "Jon walks"`).join(" ")}`);

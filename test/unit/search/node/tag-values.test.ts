@@ -28,6 +28,9 @@ test("each field has its own tags, as the index stores them", () => {
   ]);
 });
 
+test("an alias stands for its index", () =>
+  expect(must("FT.ALIASADD other i; FT.TAGVALS other t")).toEqual(must(TAGS)));
+
 test("RESP3 has a set, with the bytes of each tag", () => {
   const peer = new Peer(node);
   peer.must("HELLO", "3");

@@ -30,9 +30,11 @@ scenario("every node returns the highlights and the tags of all shards", async (
   const cluster = await start(sim);
   const search = "FT.SEARCH i walking SORTBY n LIMIT 2 9 RETURN 3 t AS x SUMMARIZE LEN 3 HIGHLIGHT TAGS [ ]";
   const page = KEYS.slice(2, 11).flatMap((key, i) => [key, ["x", `é${i + 2} [Walks] after... `]]);
+  await run(cluster.servers[0]!, "FT.ALIASADD alias i");
   for (const server of cluster.servers) {
     expect(await run(server, search)).toEqual([KEYS.length, ...page]);
     expect(await run(server, TAGS)).toEqual(tagsOf());
+    expect(await run(server, "FT.TAGVALS alias tags")).toEqual(tagsOf());
     expect(await attempt(server, "FT.TAGVALS i t")).toBe("-Not a tag field");
   }
 });
