@@ -427,6 +427,8 @@ export interface Replication {
 /** Replies, blocks the client until it can reply, or throws a ReplyError. `words` are the request's arguments. */
 type SearchHandler = (client: Client, words: readonly string[], reply: Reply) => void;
 
+export type ExplainCommand = "ft.explain" | "ft.explaincli";
+
 /** The commands that FT.PROFILE can wrap. */
 export type QueryKind = "search" | "aggregate" | "hybrid";
 
@@ -438,6 +440,7 @@ export interface Search {
   describe(client: Client, command: "ft.aliaslist" | "ft.syndump", name: string, reply: Reply): void;
   readonly create: SearchHandler;
   readonly drop: SearchHandler;
+  explain(client: Client, command: ExplainCommand, words: readonly string[], reply: Reply): void;
   readonly info: SearchHandler;
   readonly search: SearchHandler;
   readonly tagValues: SearchHandler;

@@ -4,7 +4,7 @@ import { ReplyError, wrongArgumentCount } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import type { AliasCommand } from "../../search/aliases.ts";
 import { writeName } from "../../search/results/reply.ts";
-import type { Context, QueryKind } from "../context.ts";
+import type { Context, ExplainCommand, QueryKind } from "../context.ts";
 
 /** A request is copied to the JavaScript heap before it is parsed. */
 const MAX_REQUEST_BYTES = 64 * 2 ** 20;
@@ -76,6 +76,11 @@ export function aggregate({ client, server }: Context, args: Args, reply: Reply)
 export function hybrid({ client, server }: Context, args: Args, reply: Reply): void {
   server.search.aggregate(client, "hybrid", wordsOf(args, "FT.HYBRID", 2), reply);
 }
+
+export const explain =
+  (command: ExplainCommand) =>
+  ({ client, server }: Context, args: Args, reply: Reply): void =>
+    server.search.explain(client, command, wordsOf(args, command.toUpperCase(), 2), reply);
 
 const QUERY_KINDS: readonly QueryKind[] = ["search", "aggregate", "hybrid"];
 

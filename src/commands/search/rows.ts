@@ -9,6 +9,7 @@ import {
   cursor,
   describe,
   dropIndex,
+  explain,
   hybrid,
   info,
   list,
@@ -39,6 +40,17 @@ const DESCRIPTION = {
   complexity: "O(N) for N returned words.",
   syntax: "index",
   equivalents: [...READS, "ft.info"],
+  coversCluster: true,
+  usesDatabase: true,
+} as const;
+
+const EXPLANATION = {
+  arity: -1,
+  flags: ["readonly", "module"],
+  since: "1.0.0",
+  complexity: "O(N) for N conditions in the query.",
+  syntax: "index query [option...]",
+  equivalents: QUERIES,
   coversCluster: true,
   usesDatabase: true,
 } as const;
@@ -160,6 +172,18 @@ export const searchFamily = family("search", [
     coversCluster: true,
     usesDatabase: true,
     run: dropIndex,
+  },
+  {
+    ...EXPLANATION,
+    name: "ft.explain",
+    summary: "Returns the tree of a search query as text.",
+    run: explain("ft.explain"),
+  },
+  {
+    ...EXPLANATION,
+    name: "ft.explaincli",
+    summary: "Returns the tree of a search query as an array of lines.",
+    run: explain("ft.explaincli"),
   },
   {
     name: "ft.hybrid",

@@ -11,7 +11,7 @@ import type { IndexDefinition } from "../../search/definition/model.ts";
 
 export type SearchCommand =
   | AliasCommand
-  | `ft.${"aliaslist" | "syndump" | "synupdate"}`
+  | `ft.${"aliaslist" | "explain" | "explaincli" | "syndump" | "synupdate"}`
   | `ft.${"aggregate" | "alter" | "create" | "dropindex" | "hybrid" | "info" | "search" | "tagvals"}`;
 
 export class SearchAccess {

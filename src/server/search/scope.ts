@@ -25,7 +25,7 @@ export class IndexScope {
   /** Returns the database of the index for a query or a cursor. */
   ofQuery(
     client: Client,
-    command: `ft.${"aggregate" | "aliaslist" | "cursor" | "hybrid" | "info" | "search" | "tagvals" | "syndump"}`,
+    command: `ft.${"aggregate" | "aliaslist" | "cursor" | "explain" | "explaincli" | "hybrid" | "info" | "search" | "tagvals" | "syndump"}`,
     name: string,
   ): number {
     const { database } = client;

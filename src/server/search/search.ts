@@ -1,6 +1,6 @@
 // Runs the search commands. In a cluster, a request for an index of database 0 first goes to the module that asks the
 // other nodes. The owner of a pinned database answers alone.
-import type { Client, QueryKind, Search } from "../../commands/context.ts";
+import type { Client, ExplainCommand, QueryKind, Search } from "../../commands/context.ts";
 import type { PinnedDatabases } from "../../engine/keyspace/pinned-databases.ts";
 import { stageOf } from "../../engine/keyspace/staging.ts";
 import type { Memory } from "../../engine/memory.ts";
@@ -24,6 +24,7 @@ import { parseDefinition } from "../../search/definition/parse.ts";
 import { definitionWords } from "../../search/definition/words.ts";
 import { checkPaths } from "../../search/documents/paths.ts";
 import { DocumentRules } from "../../search/documents/rules.ts";
+import { explain, linesOf } from "../../search/query/explanation.ts";
 import { parseSearch } from "../../search/query/parse.ts";
 import {
   DATABASE_LEAVING,
@@ -229,6 +230,26 @@ export class NodeSearch implements Search {
       if (definition === undefined) throw indexNotFound(name);
       this.#visibility(client, command, definition, database);
       (command === "ft.syndump" ? writeSynonyms : writeAliases)(out, definition);
+    };
+    if (this.#clusterOf(database)?.describe(connectionOf(client), name, write) !== true)
+      write(reply, this.parts.catalogs.of(database));
+  }
+
+  explain(
+    client: Client,
+    command: ExplainCommand,
+    [name = "", ...words]: readonly string[],
+    reply: Reply,
+  ): void {
+    const database = this.parts.scope.ofQuery(client, command, name);
+    const write = (out: Reply, catalog: Catalog): void => {
+      const definition = definitionIn(catalog, name);
+      this.#visibility(client, command, definition, database);
+      // RediSearch ends every line with a line break, and FT.EXPLAINCLI splits that text.
+      const lines = [...linesOf(explain(definition, parseSearch(definition, words))), ""];
+      if (command === "ft.explain") return out.bulkLatin1(lines.join("\n"));
+      out.array(lines.length);
+      for (const line of lines) out.simple(line);
     };
     if (this.#clusterOf(database)?.describe(connectionOf(client), name, write) !== true)
       write(reply, this.parts.catalogs.of(database));

@@ -57,6 +57,8 @@ const LOOSE_ARITY: ReadonlySet<string> = new Set([
   "ft.create",
   "ft.cursor",
   "ft.dropindex",
+  "ft.explain",
+  "ft.explaincli",
   "ft.hybrid",
   "ft.info",
   "ft.profile",

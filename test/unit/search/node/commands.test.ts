@@ -58,7 +58,7 @@ test.each([
     "FT.AGGREGATE i * ADDSCORES SCORER BM25STD.NORM",
     /^-ERR SCORER BM25STD.NORM is not supported in FT.AGGREGATE$/,
   ],
-  ["ft.explain i *", /^-ERR FT.EXPLAIN is not supported/],
+  ["ft.spellcheck i word", /^-ERR FT.SPELLCHECK is not supported/],
   ["FT.NOTHING", /^-ERR unknown command/],
 ])("%s is refused", (request, error) => {
   expect(ask(request)).toMatch(error);
@@ -67,7 +67,7 @@ test.each([
 
 test("only the supported commands are listed", () => {
   const names =
-    "_list aggregate aliasadd aliasdel aliaslist aliasupdate alter create cursor dropindex hybrid info profile search syndump synupdate tagvals sugadd sugdel sugget suglen"
+    "_list aggregate aliasadd aliasdel aliaslist aliasupdate alter create cursor dropindex explain explaincli hybrid info profile search syndump synupdate tagvals sugadd sugdel sugget suglen"
       .split(" ")
       .map((name) => `ft.${name}`);
   expect(must("COMMAND LIST FILTERBY MODULE search")).toEqual(names);

@@ -3,7 +3,7 @@ import { expect } from "bun:test";
 import type { Plain } from "../../../../support/resp.ts";
 import { valueIn } from "../../../../support/search/bare-node.ts";
 import { scenario } from "../../steps.ts";
-import { KEYS, run, startWithIndex } from "./steps.ts";
+import { KEYS, mastersOf, run, startWithIndex } from "./steps.ts";
 
 scenario("a profile has the whole result, and the counts of each shard", async (sim) => {
   const cluster = await startWithIndex(sim, { replicas: 1 });
@@ -17,4 +17,13 @@ scenario("a profile has the whole result, and the counts of each shard", async (
         expect((shard as Plain[]).slice(2)).toEqual(["Total results", KEYS.length / 3, "Returned rows", 2]);
       expect(Number(valueIn(valueIn(profile!, "Coordinator")!, "Fan-out time"))).toBeGreaterThan(0);
     }
+});
+
+scenario("every node explains and profiles a query through a new alias", async (sim) => {
+  const cluster = await startWithIndex(sim, { replicas: 1 });
+  await run(mastersOf(cluster)[0], "FT.ALIASADD live i");
+  for (const server of cluster.servers.toReversed()) {
+    expect(await run(server, "FT.EXPLAIN live *")).toBe("<WILDCARD>\n");
+    expect(await run(server, "FT.PROFILE live SEARCH QUERY * LIMIT 0 0")).toContainEqual([KEYS.length]);
+  }
 });
