@@ -48,6 +48,7 @@ import { run as series } from "./series.ts";
 import { run as start } from "./start.ts";
 import { run as survey } from "./survey/index.ts";
 import { run as table } from "./table.ts";
+import { run as vectors } from "./vectors.ts";
 import type { Findings, Options } from "./report.ts";
 
 export interface Case {
@@ -149,6 +150,13 @@ export const CASES: Readonly<Record<string, Case>> = {
     seconds: 360,
     topic: "vector search against VSIM, small queries, indexed writes, GROUPBY and drain",
     needs: [BENCHMARK_PROGRAM],
+    rounds: 5,
+  },
+  vectors: {
+    run: vectors,
+    seconds: 500,
+    topic: "VADD, VSIM and bytes per vector against Redis's vector sets",
+    needs: [],
     rounds: 5,
   },
   commands: {

@@ -22,7 +22,7 @@ const WARM_UP_QUERIES = 20_000;
 const CLUSTER = { size: 1000, spread: 1.5 };
 
 /** A server that contains the vectors, and the cost per vector of loading them. */
-interface Loaded {
+export interface Loaded {
   readonly name: string;
   readonly server: BenchedServer;
   readonly loadUs: number;
@@ -39,6 +39,25 @@ interface Method {
 interface Query {
   readonly vector: Buffer;
   readonly nearest: readonly string[];
+}
+
+export interface DataSet {
+  /** Describes the vectors in a title. */
+  readonly name: string;
+  readonly vectors: readonly Buffer[];
+  readonly queries: readonly Buffer[];
+}
+
+export function dataSetOf({ keys, isQuick }: Options): DataSet {
+  const count = Math.floor(keys / 10);
+  const clusters = { dimensions: DIMENSIONS, count: Math.ceil(count / CLUSTER.size), spread: CLUSTER.spread };
+  const draw = clustered(new Random(1), clusters);
+  const drawAll = (length: number): Buffer[] => Array.from({ length }, () => Buffer.from(draw().buffer));
+  return {
+    name: `${count} vectors of ${DIMENSIONS} dimensions in ${clusters.count} clusters`,
+    vectors: drawAll(count),
+    queries: drawAll(isQuick ? 20 : 500),
+  };
 }
 
 async function load(
@@ -64,14 +83,24 @@ async function loadOurs(scope: Scope, algorithm: string, vectors: readonly Buffe
   ]);
 }
 
+export function loadVectorSet(
+  server: BenchedServer,
+  vectors: readonly Buffer[],
+  quantization: string,
+): Promise<Loaded> {
+  const request: RequestOf = (i) => ["VADD", INDEX, "FP32", vectors[i]!, PREFIX + i, quantization];
+  return load(`${server.name} VADD`, server, vectors.length, request);
+}
+
 /** Returns no server unless Redis 8, which has vector sets, is installed. */
-async function loadRedis(scope: Scope, vectors: readonly Buffer[]): Promise<Loaded[]> {
+export async function loadRedis(
+  scope: Scope,
+  vectors: readonly Buffer[],
+  quantization: string,
+): Promise<Loaded[]> {
   const product = installedProducts().find(({ name }) => name.startsWith("redis "));
   if (product === undefined) return [];
-  const request: RequestOf = (i) => ["VADD", INDEX, "FP32", vectors[i]!, PREFIX + i, "NOQUANT"];
-  return [
-    await load(`${product.name} VADD`, await deploy(scope, singleNode, product), vectors.length, request),
-  ];
+  return [await loadVectorSet(await deploy(scope, singleNode, product), vectors, quantization)];
 }
 
 function knn({ server }: Loaded, algorithm: "HNSW" | "FLAT"): Method {
@@ -83,8 +112,8 @@ function knn({ server }: Loaded, algorithm: "HNSW" | "FLAT"): Method {
   return { name: `${OURS} ${algorithm}`, server, find };
 }
 
-/** VSIM starts a thread for each query, unless NOTHREAD is given. */
-function vsim({ server }: Loaded, ...flags: readonly string[]): Method[] {
+/** Redis starts a thread for each query, unless NOTHREAD is given. */
+export function vsim({ server }: Loaded, ...flags: readonly string[]): Method[] {
   return [flags, [...flags, "NOTHREAD"]].map((all) => ({
     name: [server.name, "VSIM", ...all].join(" "),
     server,
@@ -134,7 +163,7 @@ async function compare(
   const ratios = samples.map((series) => pairedRatio(series, samples[0]!));
   const table: Table = {
     title: `${title}: server CPU time per query over all threads, microseconds`,
-    note: `${queries.length} queries, one at a time; the least ef with a recall@${NEIGHBOURS} of ${RECALL}, where FLAT gives the true neighbours`,
+    note: `${queries.length} queries, one at a time; the least ef with a recall@${NEIGHBOURS} of ${RECALL}, where an exact search gives the true neighbours`,
     columns: ["method", "ef", "recall", "CPU time", `method / ${OURS}`],
     rows: tuned.map(({ method, ef, recall }, i) => [
       method.name,
@@ -150,38 +179,38 @@ async function compare(
   return { tables: [table], figures: Object.fromEntries(figures.slice(1)) };
 }
 
-export function measureVectors({ keys, rounds, isQuick }: Options): Promise<Findings> {
+/** Like `compare`, after a warm-up of each method. */
+export async function compareWarm(
+  title: string,
+  methods: readonly Method[],
+  queries: readonly Query[],
+  { rounds, isQuick }: Options,
+): Promise<Findings> {
+  const warmUps = isQuick ? 0 : WARM_UP_QUERIES;
+  for (const method of methods)
+    for (let sent = 0; sent < warmUps; sent += queries.length) await recallOf(method, queries, NEIGHBOURS);
+  return await compare(`${title}, after ${warmUps} queries`, methods, queries, rounds);
+}
+
+export async function queriesOf(exact: Method, vectors: readonly Buffer[]): Promise<Query[]> {
+  const queries: Query[] = [];
+  for (const vector of vectors) queries.push({ vector, nearest: await exact.find(vector, NEIGHBOURS) });
+  return queries;
+}
+
+export function measureVectors(options: Options): Promise<Findings> {
   return withScope(async (scope) => {
-    const count = Math.floor(keys / 10);
-    const clusters = {
-      dimensions: DIMENSIONS,
-      count: Math.ceil(count / CLUSTER.size),
-      spread: CLUSTER.spread,
-    };
-    const draw = clustered(new Random(1), clusters);
-    const drawAll = (length: number): Buffer[] => Array.from({ length }, () => Buffer.from(draw().buffer));
-    const vectors = drawAll(count);
-    const hnsw = await loadOurs(scope, "HNSW", vectors);
-    const flat = await loadOurs(scope, "FLAT", vectors);
-    const peers = await loadRedis(scope, vectors);
+    const data = dataSetOf(options);
+    const hnsw = await loadOurs(scope, "HNSW", data.vectors);
+    const flat = await loadOurs(scope, "FLAT", data.vectors);
+    const peers = await loadRedis(scope, data.vectors, "NOQUANT");
 
     const exact = knn(flat, "FLAT");
-    const queries: Query[] = [];
-    for (const vector of drawAll(isQuick ? 20 : 500))
-      queries.push({ vector, nearest: await exact.find(vector, 0) });
-    const subject = `${count} vectors of ${DIMENSIONS} dimensions in ${clusters.count} clusters`;
+    const queries = await queriesOf(exact, data.queries);
     const graphs = [knn(hnsw, "HNSW"), ...peers.flatMap((peer) => vsim(peer))];
     const scans = [exact, ...peers.flatMap((peer) => vsim(peer, "TRUTH"))];
-    const warmUps = isQuick ? 0 : WARM_UP_QUERIES;
-    for (const method of graphs)
-      for (let sent = 0; sent < warmUps; sent += queries.length) await recallOf(method, queries, NEIGHBOURS);
-    const near = await compare(
-      `approximate search of ${subject}, after ${warmUps} queries`,
-      graphs,
-      queries,
-      rounds,
-    );
-    const full = await compare("exact search", scans, queries.slice(0, 40), rounds);
+    const near = await compareWarm(`approximate search of ${data.name}`, graphs, queries, options);
+    const full = await compare("exact search", scans, queries.slice(0, 40), options.rounds);
     const loading: Table = {
       title: "loading, per vector",
       note: `cosine distance, M 16, EF_CONSTRUCTION 200; ${OURS} stores a vector in its hash and in the index`,

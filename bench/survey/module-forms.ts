@@ -1,4 +1,4 @@
-// The forms of the JSON, Bloom filter, sketch, time series and search commands.
+// The forms of the JSON, Bloom filter, sketch, time series, vector set and search commands.
 import { consumes, type Form, reads, ten, writes } from "./form.ts";
 
 const DOCUMENT =
@@ -9,6 +9,7 @@ const COUNT_MIN = "CMS.INITBYDIM counts:# 20 4";
 const TOP_K = "TOPK.RESERVE top:# 3; TOPK.ADD top:# a b c";
 const SUGGESTIONS = "FT.SUGADD words:# hello 2; FT.SUGADD words:# help 1";
 const T_DIGEST = "TDIGEST.CREATE digest:# COMPRESSION 10; TDIGEST.ADD digest:# 1 2 3 4 5";
+const VECTORS = ten((i) => `VADD vectors:# VALUES 3 ${i} 1 -2 e${i} SETATTR {"n":${i}}`, "; ");
 const SERIES =
   "TS.CREATE series:# LABELS sensor s# unit celsius; " +
   `TS.MADD ${ten((i) => `series:# ${(i + 1) * 1000} 2${i}.5`)}`;
@@ -121,6 +122,24 @@ export const MODULE_FORMS: readonly Form[] = [
     "TDIGEST.MERGE digest:# 1 digest:#",
     "TDIGEST.RESET digest:#",
     { requests: "TDIGEST.CREATE new:# COMPRESSION 10", misses: true },
+  ]),
+  ...reads(VECTORS, [
+    "VSIM vectors:# VALUES 3 1 2 3 COUNT 3",
+    "VSIM vectors:# ELE e1 FILTER .n>5",
+    "VCARD vectors:#",
+    "VDIM vectors:#",
+    "VEMB vectors:# e1",
+    "VGETATTR vectors:# e1",
+    "VINFO vectors:#",
+    "VISMEMBER vectors:# e1",
+    "VLINKS vectors:# e1",
+    "VRANDMEMBER vectors:#",
+    "VRANGE vectors:# - + 3",
+  ]),
+  ...consumes(VECTORS, [
+    "VADD vectors:# VALUES 3 1 2 3 new",
+    "VSETATTR vectors:# e1 {}",
+    "VREM vectors:# e1",
   ]),
   ...reads(SERIES, [
     "TS.GET series:#",
