@@ -3,6 +3,7 @@
 import type { Client } from "../../support/client.ts";
 import type { PeerName } from "../../support/peers.ts";
 import { type Argument, plain, printable, type Value } from "../../support/resp.ts";
+import { contentsOf } from "../../support/vector-sets/contents.ts";
 import { maskTimestamps } from "./timestamps.ts";
 import type { Difference, Pair } from "./stream.ts";
 
@@ -105,6 +106,8 @@ async function contentOf(client: Client, type: string, key: Buffer, peer?: PeerN
       return JSON.stringify(
         maskTimestamps((await client.reply("XINFO", "STREAM", key, "FULL", "COUNT", "0")).value),
       );
+    case "vectorset":
+      return (await contentsOf(client, key)).join("\n");
     default: {
       const { value } = await client.reply("DUMP", key);
       return textOf(peer === undefined ? value : withoutDumpFooter(value));

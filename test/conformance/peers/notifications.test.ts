@@ -8,6 +8,7 @@ import type { Server } from "../../support/servers.ts";
 import { useServerPair } from "../harness/server-pair.ts";
 import { isProbe, type Request } from "../harness/step.ts";
 import { peerMixedStep } from "./mixed.stream.ts";
+import { vectorSetRequest } from "./vector-sets.stream.ts";
 
 const STEPS = repetitions(3000, 30_000);
 /** A message on this channel follows the events of each request. */
@@ -16,6 +17,7 @@ const END = "end";
 /** Returns one line per request, with the events that the request caused. */
 async function eventsOf(server: Server, requests: readonly Request[]): Promise<string[]> {
   const [writer, listener] = [await server.connect(), await server.connect()];
+  await writer.ok("FLUSHALL");
   await writer.ok("CONFIG", "SET", "notify-keyspace-events", "EAmn");
   await writer.ok("DEBUG", "SET-ACTIVE-EXPIRE", 0);
   await listener.must("PSUBSCRIBE", "*");
@@ -35,9 +37,12 @@ async function eventsOf(server: Server, requests: readonly Request[]): Promise<s
 
 describe.skipIf(!hasPeer("redis"))("keyspace notifications", () => {
   const pair = useServerPair("alone", "redis");
-  test("random commands cause the same events as in Redis 8.8", () =>
+  test.each([
+    ["commands", peerMixedStep],
+    ["vector set commands", vectorSetRequest],
+  ])("random %s cause the same events as in Redis 8.8", (_, generate) =>
     seeded(async (random) => {
-      const steps = Array.from({ length: STEPS }, () => peerMixedStep(random, "alone"));
+      const steps = Array.from({ length: STEPS }, () => generate(random, "alone"));
       const requests = steps.filter((step): step is Request => !isProbe(step));
       const theirs = await eventsOf(pair.servers.theirs, requests);
       const ours = await eventsOf(pair.servers.ours, requests);
@@ -45,5 +50,6 @@ describe.skipIf(!hasPeer("redis"))("keyspace notifications", () => {
         line === theirs[i] ? [] : [`theirs ${theirs[i]}`, `ours ${line}`],
       );
       expect(differences).toEqual([]);
-    }));
+    }),
+  );
 });

@@ -89,7 +89,7 @@ async function describeValue(client: Asker, key: string): Promise<Plain> {
 export interface RecordedPayloads {
   /** DUMP by key, in hexadecimal. */
   readonly keys: Readonly<Record<string, string>>;
-  readonly unsupported: Readonly<Record<string, string>>;
+  readonly newerTypes: Readonly<Record<string, string>>;
   /** FUNCTION DUMP. */
   readonly functions: string;
 }

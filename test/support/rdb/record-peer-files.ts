@@ -11,7 +11,7 @@ import { eventually } from "../eventually.ts";
 import { LIBRARY, PEER_FILES, type RecordedPayloads, writeSample } from "./peer-data.ts";
 import { ownAllSlots, REDIS_FLAGS, start } from "../servers.ts";
 
-const UNSUPPORTED = { array: "ARSET array 0 x", vectors: "VADD vectors VALUES 2 1 1 e" };
+const NEWER_TYPES = { array: "ARSET array 0 x", vectors: "VADD vectors VALUES 2 1 1 e" };
 
 const [release, program] = process.argv.slice(2) as [string, string];
 const target = join(PEER_FILES, release);
@@ -33,10 +33,10 @@ try {
     cpSync(join(server.dir, from), join(target, to), { recursive: true });
   rmSync(target, { recursive: true, force: true });
 
-  const unsupported: Record<string, string> = {};
-  for (const [key, request] of Object.entries(UNSUPPORTED)) {
+  const newerTypes: Record<string, string> = {};
+  for (const [key, request] of Object.entries(NEWER_TYPES)) {
     if ((await client.ask(...request.split(" "))) !== 1) continue;
-    unsupported[key] = await hexOf(client, "DUMP", key);
+    newerTypes[key] = await hexOf(client, "DUMP", key);
     await client.ok("SAVE");
     copy("dump.rdb", `${key}.rdb`);
     await client.ok("FLUSHALL");
@@ -67,7 +67,7 @@ try {
     keys[key] = await hexOf(client, "DUMP", key);
   const payloads: RecordedPayloads = {
     keys,
-    unsupported,
+    newerTypes,
     functions: await hexOf(client, "FUNCTION", "DUMP"),
   };
   writeFileSync(join(target, "payloads.json"), `${JSON.stringify(payloads, undefined, 2)}\n`);

@@ -171,10 +171,9 @@ describe("unsupported data", () => {
   });
 
   test("is reported from Redis's own files, unless the key is unwanted", () => {
-    const vectors = recorded("peer-files/redis-8.8/vectors.rdb");
-    expect(read(recorded("peer-files/redis-8.8/array.rdb"), 1).forms).toEqual({ array: "an array" });
-    expect(read(vectors, 1).forms).toEqual({ vectors: "a vector set" });
-    expect(read(vectors, 1, new ReplayingSink(peer, () => false)).forms).toEqual({});
+    const array = recorded("peer-files/redis-8.8/array.rdb");
+    expect(read(array, 1).forms).toEqual({ array: "an array" });
+    expect(read(array, 1, new ReplayingSink(peer, () => false)).forms).toEqual({});
   });
 
   test("does not include the record of an unused module", () => {

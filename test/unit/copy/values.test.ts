@@ -75,9 +75,8 @@ describe.each([...RECORDED_RELEASES])("the payloads of %s", (release) => {
 });
 
 test("names unsupported types", () => {
-  const { array, vectors } = recordedPayloads("redis-8.8").unsupported;
+  const { array } = recordedPayloads("redis-8.8").newerTypes;
   expect(decode(Buffer.from(array!, "hex"))).toBe("an array");
-  expect(decode(Buffer.from(vectors!, "hex"))).toBe("a vector set");
   expect(() => decode(payloadOf([99, ...text("v")]))).toThrow("is corrupt");
 });
 

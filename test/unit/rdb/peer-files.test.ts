@@ -105,16 +105,21 @@ describe.each([...RECORDED_RELEASES])("the data of %s", (release) => {
   });
 });
 
-describe.each([
-  ["array", "an array"],
-  ["vectors", "a vector set"],
-])("the unsupported key '%s'", (key, type) => {
-  const reason = `key ${key}: slotmesh does not support ${type}`;
+test.each(["redis-8.6", "redis-8.8"])("the vector set of %s loads", (release) => {
+  const node = newNode();
+  cpSync(join(PEER_FILES, release, "vectors.rdb"), dumpPathOf(node));
+  loadDump(node);
+  expect(new Peer(node).ask("VSIM", "vectors", "VALUES", 2, 1, 1)).toBe("*1\r\n$1\r\ne\r\n");
+});
+
+describe("an unsupported key", () => {
+  const key = "array";
+  const reason = `key ${key}: slotmesh does not support an array`;
   const restore = [
     "RESTORE",
     key,
     0,
-    Buffer.from(recordedPayloads("redis-8.8").unsupported[key]!, "hex"),
+    Buffer.from(recordedPayloads("redis-8.8").newerTypes[key]!, "hex"),
     "REPLACE",
   ];
 
