@@ -11,6 +11,7 @@ export const SELECTED: readonly string[] = [
   "sim/contract/cuckoo.test.ts",
   "sim/contract/node.test.ts",
   "sim/contract/sketches.test.ts",
+  "sim/contract/vector-sets.test.ts",
   "sim/sentinel/",
   "sim/solo.test.ts",
   "sim/whole/bucket/seeds.test.ts",

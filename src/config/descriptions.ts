@@ -336,7 +336,7 @@ export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
   "array-slice-size": NO_ARRAYS,
   "array-sparse-kmax": NO_ARRAYS,
   "array-sparse-kmin": NO_ARRAYS,
-  "vset-force-single-threaded-execution": "vector sets are not supported",
+  "vset-force-single-threaded-execution": "vector set commands always run on one thread",
   "lua-enable-deprecated-api": "scripts have no `getfenv`, `setfenv` or `newproxy`",
   "repl-rdb-channel": ONE_SYNC_LINK,
   "replica-full-sync-buffer-limit": ONE_SYNC_LINK,

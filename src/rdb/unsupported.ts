@@ -83,8 +83,7 @@ export function unsupportedName(type: number, value: Uint8Array): string {
 
 /** @param name the reply of TYPE */
 export function unsupportedTypeName(name: string): string {
-  if (name === "array") return "an array";
-  return name === "vectorset" ? "a vector set" : `a module's value (type ${name})`;
+  return name === "array" ? "an array" : `a module's value (type ${name})`;
 }
 
 export const unknownTypeName = (type: number): string => `a value of the unknown RDB type ${type}`;

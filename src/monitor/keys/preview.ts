@@ -89,6 +89,18 @@ const COLLECTIONS = new Map(
           String(payload ?? ""),
         ]),
     },
+    [types.VECTOR_SET_TYPE.name]: {
+      lengthCommand: "VCARD",
+      noun: "element",
+      columns: ["Element", "Attributes"],
+      read: async (ask, limit) =>
+        Promise.all(
+          stringsOf(await ask("VRANGE", "-", "+", limit)).map(async (element) => [
+            element,
+            String((await ask("VGETATTR", bytesOf(element))) ?? ""),
+          ]),
+        ),
+    },
   }),
 );
 

@@ -86,6 +86,7 @@ for (const { kind, start, isInstalled } of KINDS)
       [["SADD", "v"], "1 member", ["v"]],
       [["ZADD", "1.5", "v"], "1 member", ["v", "1.5"]],
       [["XADD", "1-1", "f", "v", "f", "w"], "1 message", ["1-1", "f: v, f: w"]],
+      [["VADD", "VALUES", "1", "1", "é", "SETATTR", "{}"], "1 element", ["é", "{}"]],
     ])("previews the result of %j", async ([command, ...args], size, row) => {
       await a.client.mustAll([
         [command!, "b", ...args],
@@ -101,7 +102,7 @@ for (const { kind, start, isInstalled } of KINDS)
       });
     });
 
-    test.each([["RPUSH #"], ["HSET # v"], ["SADD #"], ["ZADD 1 #"], ["XADD * f #"]])(
+    test.each([["RPUSH #"], ["HSET # v"], ["SADD #"], ["ZADD 1 #"], ["XADD * f #"], ["VADD VALUES 1 1 #"]])(
       "limits rows and cells after %s",
       async (line) => {
         const texts = numbered("x".repeat(600), 101);
@@ -112,15 +113,21 @@ for (const { kind, start, isInstalled } of KINDS)
       },
     );
 
-    test.each([["SET"], ["RPUSH"], ["HSET f"], ["SADD"], ["ZADD 1"], ["XADD * f"]])(
-      "does not fetch a huge element after %s",
-      async (line) => {
-        await a.client.must(...line.split(" ").toSpliced(1, 0, "b"), HUGE);
-        await a.client.ok("CONFIG", "RESETSTAT");
-        expect(JSON.stringify(await preview("b"))).toMatch(/too large to show|first 4,096 bytes/);
-        expect(Number((await info(a.server.port, "stats"))["total_net_output_bytes"])).toBeLessThan(10_000);
-      },
-    );
+    test.each([
+      ["SET"],
+      ["RPUSH"],
+      ["HSET f"],
+      ["SADD"],
+      ["ZADD 1"],
+      ["XADD * f"],
+      ["VADD VALUES 1 1"],
+      ["VADD VALUES 1 1 e SETATTR"],
+    ])("does not fetch a huge element after %s", async (line) => {
+      await a.client.must(...line.split(" ").toSpliced(1, 0, "b"), HUGE);
+      await a.client.ok("CONFIG", "RESETSTAT");
+      expect(JSON.stringify(await preview("b"))).toMatch(/too large to show|first 4,096 bytes/);
+      expect(Number((await info(a.server.port, "stats"))["total_net_output_bytes"])).toBeLessThan(10_000);
+    });
 
     test("lists and looks up empty, binary and long keys", async () => {
       const long = `{b}${"k".repeat(100_000)}`;

@@ -184,6 +184,7 @@ describe.skipIf(!hasChromium)("the dashboard page (needs chromium on PATH, or SL
       "TOPK.RESERVE topk 3",
       "TDIGEST.CREATE td",
       "FT.SUGADD sug Berlin 1 PAYLOAD capital",
+      "VADD films VALUES 2 1 0 alien SETATTR [1979]",
     ])
       await run(request);
     await openView("Keys");
@@ -215,6 +216,7 @@ describe.skipIf(!hasChromium)("the dashboard page (needs chromium on PATH, or SL
     await lookUp("topk", "TopK-TYPE", "decay");
     await lookUp("td", "TDIS-TYPE", "Compression");
     await lookUp("sug", "trietype0", "1 suggestion", "Berlin", "capital");
+    await lookUp("films", "vectorset", "1 element", "alien", "[1979]");
     expect(await page.locator("main img, main canvas:visible").count()).toBe(0);
   });
 

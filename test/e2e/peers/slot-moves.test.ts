@@ -48,9 +48,9 @@ describe.skipIf(!PEERS.every(hasPeer))("Redis 8, Valkey and slotmesh", () => {
 
   test("values that the target cannot read are refused before anything moves", async () => {
     expect(await cluster.run(...cluster.allTo(valkey))).toMatch(/cannot read .* RDB version 14.*\nexit 1/);
-    const key = `{${tagsFor([7])[0]}}vectors`;
-    await redis.client.must("VADD", key, "VALUES", 2, 1, 2, "element");
-    expect(await cluster.run(...cluster.allTo(ours))).toMatch(/vectors" .* type "vectorset".*\nexit 1/);
+    const key = `{${tagsFor([7])[0]}}array`;
+    await redis.client.must("ARSET", key, 0, "element");
+    expect(await cluster.run(...cluster.allTo(ours))).toMatch(/array" .* type "array".*\nexit 1/);
     await redis.client.must("DEL", key);
     expect(await cluster.slots()).toEqual(["0-299", "", "", ""]);
   });

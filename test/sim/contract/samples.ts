@@ -47,6 +47,12 @@ const LONG = noise(70_000);
 const WORDS = times(1200, (i) => noise(80, i + 2));
 const FIELDS = WORDS.flatMap((word, i) => [`field${i}`, word]);
 
+const vectorOf = (seed: number, dimensions: number): Argument[] => [
+  "VALUES",
+  dimensions,
+  ...times(dimensions, (i) => (((seed + 2) * (i + 3) ** 2 * 7919) % 1009) - 504),
+];
+
 const restoreLog = (weight: number, lines: readonly string[]): Request => [
   "RESTORE",
   0,
@@ -307,6 +313,57 @@ export const SAMPLES: readonly Sample[] = [
       ]),
     ],
     change: ["TS.ADD", 2, 7, "ON_DUPLICATE", "SUM"],
+  },
+  ...["Q8", "NOQUANT", "BIN"].map((quantization): Sample => ({
+    type: "vectorset",
+    encoding: "raw",
+    variant: quantization,
+    create: [
+      ...times(6, (i): Request => [
+        "VADD",
+        ...vectorOf(i % 5, 5),
+        `e${i}`,
+        quantization,
+        "SETATTR",
+        `{"n":${i}}`,
+      ]),
+      ["VREM", "e1"],
+      ["VSETATTR", "e2", ""],
+    ],
+    change: ["VADD", ...vectorOf(9, 5), "new", quantization, "SETATTR", "{}"],
+    read: ["VRANGE", "-", "+"],
+    refusesCopy: true,
+  })),
+  {
+    type: "vectorset",
+    encoding: "raw",
+    variant: "large, with a projection",
+    create: [
+      ...times(150, (i): Request => [
+        "VADD",
+        "REDUCE",
+        90,
+        ...vectorOf(i, 100),
+        WORDS[i]!,
+        "NOQUANT",
+        "EF",
+        20,
+      ]),
+      ["VSETATTR", WORDS[7]!, JSON.stringify(LONG)],
+    ],
+    change: [
+      "VADD",
+      "REDUCE",
+      90,
+      ...vectorOf(-1, 100),
+      WORDS[3]!,
+      "NOQUANT",
+      "SETATTR",
+      JSON.stringify(LONG),
+    ],
+    read: ["VRANGE", "-", "+", 20],
+    hasLargeBlock: true,
+    refusesCopy: true,
   },
   // The sample kind has no command that clients can call.
   {

@@ -31,6 +31,7 @@ import { RoutedClient } from "./routed-client.ts";
 import { onPinnedDatabase, type WorkloadKind } from "./workload.ts";
 import { cache, CACHE_DIRECTIVES } from "./workloads/cache.ts";
 import { documents } from "./workloads/documents.ts";
+import { embeddings } from "./workloads/embeddings.ts";
 import { events } from "./workloads/events.ts";
 import { flows } from "./workloads/flows.ts";
 import { http } from "./workloads/http.ts";
@@ -45,6 +46,7 @@ const WORKLOADS: readonly WorkloadKind[] = [
   cache,
   documents,
   metrics,
+  embeddings,
   events,
   http,
 ];

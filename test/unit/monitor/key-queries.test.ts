@@ -62,10 +62,10 @@ test("an unassigned slot is reported", async () => {
 });
 
 test("an unknown type gets a notice, and the first master with the key is its owner", async () => {
-  const nodes = ["none", "vectorset", "string"].map((type, i) => startMaster(`m${i}`, () => `+${type}`));
+  const nodes = ["none", "array", "string"].map((type, i) => startMaster(`m${i}`, () => `+${type}`));
   expect(await describeStandaloneKey(nodes, "k")).toMatchObject({
     owner: "m1",
-    value: { type: "vectorset", rows: [], notice: "This type has no preview." },
+    value: { type: "array", rows: [], notice: "This type has no preview." },
   });
 });
 

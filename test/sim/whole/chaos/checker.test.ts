@@ -47,6 +47,7 @@ function sampleHistory(database = 0): TagHistory {
   });
   history.members.set(33, { set: acknowledged(33), ttlMs: undefined });
   history.members.set(34, { set: acknowledged(34), ttlMs: undefined, deletion: acknowledged(35, 1) });
+  history.vectors.set(36, { set: acknowledged(36), ttlMs: undefined });
   history.additions.push(acknowledged(40, 1), acknowledged(41, 0), write(42, "rejected"));
   history.insertions.push(acknowledged(43, 1), write(44, "rejected"));
   history.samples.push(acknowledged(61), acknowledged(62), write(161, "unknown"), write(162, "rejected"));
@@ -71,6 +72,7 @@ const CORRECT: FinalState = {
   jobs: [22],
   document: { entries: [30, 31], count: 2 },
   members: keys(33),
+  vectors: keys(36),
   filter: { ids: [40, 41, 42], count: 1 },
   cuckoo: { ids: [43], count: 1 },
   series: series([61, 62, 161], 123),
@@ -91,6 +93,7 @@ const ALWAYS_WRONG: [Partial<FinalState>, string][] = [
     "element 32 of the JSON array is duplicated or was never",
   ],
   [{ document: { entries: [30, 31], count: 3 } }, "the JSON document has 2 entries but counts 3"],
+  [{ vectors: keys(36, 99) }, "vector 99 exists but was never written"],
   [{ members: keys(33, 99) }, "member 99 exists but was never written"],
   [{ filter: { ids: [40, 41], count: 3 } }, "the Bloom filter has 3 items after at most 2 additions"],
   [{ cuckoo: { ids: [43], count: 2 } }, "the cuckoo filter has 2 items after at most 1 additions"],
@@ -114,6 +117,7 @@ const LOSSES: [Partial<FinalState>, string][] = [
   [{ queue: [] }, "pushed elements are lost: 12"],
   [{ document: { entries: [31], count: 1 } }, "JSON entry 30 was acknowledged at position 1 and is lost"],
   [{ document: { entries: [30], count: 1 } }, "a read of 2 elements is lost, up to JSON entry 31"],
+  [{ vectors: keys() }, "vector 36 is lost"],
   [{ members: keys() }, "member 33 is lost"],
   [{ members: keys(33, 34) }, "deleted member 34 is back"],
   [{ filter: { ids: [40], count: 1 } }, "item 41 of the Bloom filter is lost"],

@@ -59,6 +59,7 @@ function* inventedData(history: TagHistory, final: FinalState): Generator<string
   yield* inventedValues("key", history.keys, final.keys);
   yield* inventedValues("field", history.fields, final.fields);
   yield* inventedValues("member", history.members, final.members);
+  yield* inventedValues("vector", history.vectors, final.vectors);
   const { entries, count } = final.document;
   for (const ids of [entries, ...history.entryReads.map((read) => read.ids)])
     yield* inventedElements("the JSON array", ids, history.entries);
@@ -153,6 +154,7 @@ function* lostWrites(history: TagHistory, final: FinalState): Generator<string> 
   yield* lostValues("key", history.keys, final.keys);
   yield* lostValues("field", history.fields, final.fields);
   yield* lostValues("member", history.members, final.members);
+  yield* lostValues("vector", history.vectors, final.vectors);
 }
 
 function* lostAppends(

@@ -23,6 +23,13 @@ export async function readFinalState(cluster: Cluster, history: TagHistory): Pro
   return readFrom(owner, history).finally(() => owner.close());
 }
 
+/** Reads the elements and their attributes with a search, which is exact in so small a set. */
+async function readVectors(owner: Connection, key: string): Promise<StoredValues> {
+  const reply = (await owner.must("VSIM", key, "VALUES", 2, 1, 0, "COUNT", 1000, "WITHATTRIBS")) as string[];
+  const entryAt = (i: number) => [Number(reply[2 * i]), { value: reply[2 * i + 1]!, ttlMs: -1 }] as const;
+  return new Map(Array.from({ length: reply.length / 2 }, (_, i) => entryAt(i)));
+}
+
 async function readFrom(owner: Connection, history: TagHistory): Promise<FinalState> {
   const number = async (name: string): Promise<number> => Number(await owner.must("GET", history.key(name)));
   const list = async (name: string): Promise<number[]> =>
@@ -73,6 +80,7 @@ async function readFrom(owner: Connection, history: TagHistory): Promise<FinalSt
     jobs: (await Promise.all(history.jobs.map(({ id }) => list(`job${id}`)))).flat(),
     document: documentOf(await owner.must("JSON.GET", history.key("document"))),
     members: new Map(Object.entries(members).map(([id, value]) => [Number(id), { value, ttlMs: -1 }])),
+    vectors: await readVectors(owner, history.key("vectors")),
     filter: {
       ids: await presentIds("BF.EXISTS", filter, history.additions),
       count: Number(await owner.must("BF.CARD", filter)),

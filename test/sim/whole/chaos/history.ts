@@ -93,6 +93,8 @@ export class TagHistory {
   readonly entryReads: ListRead[] = [];
   /** The members of a second JSON document by the ID of their JSON.MERGE. */
   readonly members = new Map<number, KeyHistory>();
+  /** The elements of a vector set by the ID of their VADD. The attributes are the value. */
+  readonly vectors = new Map<number, KeyHistory>();
   /** Additions to the Bloom filter. The result is 0 for a false positive. */
   readonly additions: Write[] = [];
   readonly filterReads: FilterRead[] = [];
@@ -137,7 +139,7 @@ export class TagHistory {
   }
 
   get writes(): Write[] {
-    const keys = [this.keys, this.fields, this.members, this.indexed]
+    const keys = [this.keys, this.fields, this.members, this.vectors, this.indexed]
       .flatMap((values) => Array.from(values.values()))
       .flatMap(({ set, deletion }) => (deletion ? [set, deletion] : [set]));
     const { appends, increments, transfers, pushes, pops, jobs, entries, additions } = this;
@@ -146,7 +148,7 @@ export class TagHistory {
   }
 }
 
-/** Keys, hash fields or JSON members by ID. Without an expiry, `ttlMs` is -1. */
+/** Keys, hash fields, JSON members or vectors by ID. Without an expiry, `ttlMs` is -1. */
 export type StoredValues = ReadonlyMap<number, { readonly value: string; readonly ttlMs: number }>;
 
 export interface Document {
@@ -175,6 +177,7 @@ export interface FinalState {
   readonly jobs: readonly number[];
   readonly document: Document;
   readonly members: StoredValues;
+  readonly vectors: StoredValues;
   readonly filter: FilterState;
   readonly cuckoo: FilterState;
   readonly series: SeriesPair;

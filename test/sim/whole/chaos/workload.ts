@@ -188,6 +188,8 @@ export class Workload {
       [0.5, () => this.#readList(router, history, "document")],
       [1, () => this.#mergeMember(router, history)],
       [0.5, () => this.#delete(router, history, "members")],
+      [1, () => this.#addVector(router, history)],
+      [0.5, () => this.#delete(router, history, "vectors")],
       [1.5, () => write(history.additions, (id) => [additionOf(history, id)])],
       [0.5, () => this.#readFilter(router, history, "filter")],
       [1, () => write(history.insertions, (id) => [insertionOf(history, id)])],
@@ -271,6 +273,14 @@ export class Workload {
     return this.#run(router, history, set, [["JSON.MERGE", history.key("members"), "$", patch]]);
   }
 
+  #addVector(router: Router, history: TagHistory): Promise<void> {
+    const set = this.#newWrite();
+    history.vectors.set(set.id, { set, ttlMs: undefined });
+    const vector = ["VALUES", 2, (set.id % 7) - 3, (set.id % 11) - 5];
+    const request = ["VADD", history.key("vectors"), ...vector, set.id, "SETATTR", valueOf(set.id)];
+    return this.#run(router, history, set, [request]);
+  }
+
   #addDocument(router: Router, history: TagHistory): Promise<void> {
     const set = this.#newKeyWrite(history, "indexed");
     history.indexed.set(set.id, { set, ttlMs: undefined });
@@ -280,7 +290,7 @@ export class Workload {
   async #delete(
     router: Router,
     history: TagHistory,
-    kind: "keys" | "fields" | "members" | "indexed",
+    kind: "keys" | "fields" | "members" | "vectors" | "indexed",
   ): Promise<void> {
     const keys = [...history[kind].values()].filter(
       ({ set, deletion }) => set.outcome === "acknowledged" && !deletion,
@@ -293,6 +303,7 @@ export class Workload {
       keys: ["DEL", history.key(id)],
       fields: ["HDEL", history.key("hash"), id],
       members: ["JSON.DEL", history.key("members"), `$["${id}"]`],
+      vectors: ["VREM", history.key("vectors"), id],
       indexed: ["DEL", documentKey(history, id)],
     };
     await this.#run(router, history, key.deletion, [requests[kind]]);

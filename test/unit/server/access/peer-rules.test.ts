@@ -20,9 +20,11 @@ test("no command is listed as missing although it exists", () => {
 });
 
 test("rules for missing commands keep their position when they are saved", () => {
-  const peer = new Peer(nodeWith("alldbs +@all +xcfgset -@dangerous -@array (+vadd alldbs)"));
+  const peer = new Peer(nodeWith("alldbs +@all +xcfgset -@dangerous -@array (+arset alldbs)"));
   expect(peer.ask("ACL", "SAVE") + peer.ask("ACL", "LOAD")).toBe("+OK\r\n+OK\r\n");
-  expect(peer.ask("ACL", "LIST")).toContain("+@all +xcfgset -@dangerous -@array (resetchannels -@all +vadd)");
+  expect(peer.ask("ACL", "LIST")).toContain(
+    "+@all +xcfgset -@dangerous -@array (resetchannels -@all +arset)",
+  );
 });
 
 test("database rules survive ACL SAVE and ACL LOAD", () => {

@@ -8,7 +8,7 @@ import { bareNode } from "../../../support/node.ts";
 const scope = fileScope();
 const node = bareNode(scope);
 const client = lineClient(node);
-const VERSIONS = { ReJSON: 80800, bf: 80800, search: 80002, timeseries: 81000 };
+const VERSIONS = { ReJSON: 80800, bf: 80800, search: 80002, timeseries: 81000, vectorset: 1 };
 const MODULES = Object.entries(VERSIONS).map(([name, version]) => [
   "name",
   name,
@@ -27,7 +27,8 @@ test("MODULE LIST and INFO name the modules", () => {
       "module:name=ReJSON,ver=80800,api=1,filters=0,usedby=[],using=[],options=[]\r\n" +
       "module:name=bf,ver=80800,api=1,filters=0,usedby=[],using=[],options=[]\r\n" +
       "module:name=search,ver=80002,api=1,filters=0,usedby=[],using=[],options=[]\r\n" +
-      "module:name=timeseries,ver=81000,api=1,filters=0,usedby=[],using=[],options=[]\r\n",
+      "module:name=timeseries,ver=81000,api=1,filters=0,usedby=[],using=[],options=[]\r\n" +
+      "module:name=vectorset,ver=1,api=1,filters=0,usedby=[],using=[],options=[]\r\n",
   );
 });
 
