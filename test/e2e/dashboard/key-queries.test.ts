@@ -86,7 +86,6 @@ for (const { kind, start, isInstalled } of KINDS)
       [["SADD", "v"], "1 member", ["v"]],
       [["ZADD", "1.5", "v"], "1 member", ["v", "1.5"]],
       [["XADD", "1-1", "f", "v", "f", "w"], "1 message", ["1-1", "f: v, f: w"]],
-      [["VADD", "VALUES", "1", "1", "é", "SETATTR", "{}"], "1 element", ["é", "{}"]],
     ])("previews the result of %j", async ([command, ...args], size, row) => {
       await a.client.mustAll([
         [command!, "b", ...args],
@@ -102,7 +101,7 @@ for (const { kind, start, isInstalled } of KINDS)
       });
     });
 
-    test.each([["RPUSH #"], ["HSET # v"], ["SADD #"], ["ZADD 1 #"], ["XADD * f #"], ["VADD VALUES 1 1 #"]])(
+    test.each([["RPUSH #"], ["HSET # v"], ["SADD #"], ["ZADD 1 #"], ["XADD * f #"]])(
       "limits rows and cells after %s",
       async (line) => {
         const texts = numbered("x".repeat(600), 101);
@@ -113,21 +112,30 @@ for (const { kind, start, isInstalled } of KINDS)
       },
     );
 
-    test.each([
-      ["SET"],
-      ["RPUSH"],
-      ["HSET f"],
-      ["SADD"],
-      ["ZADD 1"],
-      ["XADD * f"],
-      ["VADD VALUES 1 1"],
-      ["VADD VALUES 1 1 e SETATTR"],
-    ])("does not fetch a huge element after %s", async (line) => {
-      await a.client.must(...line.split(" ").toSpliced(1, 0, "b"), HUGE);
-      await a.client.ok("CONFIG", "RESETSTAT");
-      expect(JSON.stringify(await preview("b"))).toMatch(/too large to show|first 4,096 bytes/);
-      expect(Number((await info(a.server.port, "stats"))["total_net_output_bytes"])).toBeLessThan(10_000);
-    });
+    test.each([["SET"], ["RPUSH"], ["HSET f"], ["SADD"], ["ZADD 1"], ["XADD * f"]])(
+      "does not fetch a huge element after %s",
+      async (line) => {
+        await a.client.must(...line.split(" ").toSpliced(1, 0, "b"), HUGE);
+        await a.client.ok("CONFIG", "RESETSTAT");
+        expect(JSON.stringify(await preview("b"))).toMatch(/too large to show|first 4,096 bytes/);
+        expect(Number((await info(a.server.port, "stats"))["total_net_output_bytes"])).toBeLessThan(10_000);
+      },
+    );
+
+    if (kind === "slotmesh")
+      test("previews the elements of a vector set, unless they are huge", async () => {
+        const add = (element: string, ...rest: string[]) => ["VADD", "b", "VALUES", 1, 1, element, ...rest];
+        await a.client.mustAll([add("é", "SETATTR", "{}"), add("e")]);
+        const rows = [
+          ["e", ""],
+          ["é", "{}"],
+        ];
+        expect(await preview("b")).toMatchObject({ size: "2 elements", rows, notice: undefined });
+        await a.client.mustAll(numbered("x", 99).map((element) => add(element)));
+        expect((await preview("b")).notice).toBe("Showing the first 100 elements.");
+        await a.client.mustAll([["DEL", "b"], add("e", "SETATTR", HUGE)]);
+        expect((await preview("b")).notice).toBe("The elements are too large to show.");
+      });
 
     test("lists and looks up empty, binary and long keys", async () => {
       const long = `{b}${"k".repeat(100_000)}`;

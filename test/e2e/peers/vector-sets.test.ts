@@ -24,7 +24,9 @@ const scope = fileScope();
 type Start = (options?: StartOptions) => Promise<Server>;
 const redis: Start = (options) => startPeer(scope, "redis", {}, options);
 const slotmesh: Start = (options) =>
-  subjectIsRedis() ? redis(options) : startSlotmesh(scope, { "compat-version": 8 }, options);
+  subjectIsRedis()
+    ? redis(options)
+    : startSlotmesh(scope, { "compat-version": 8, "cluster-enabled": "no" }, options);
 
 /** Returns sets whose graphs have been through removals and updates. */
 async function fill(client: Client, random: Random): Promise<ModelSet[]> {
