@@ -33,7 +33,7 @@ const SAVED_VERSION: u32 = 1;
 const enum Part {
   Text,
   Weight,
-  Payload,
+  Data,
 }
 const NUL: usize = memory.data(1);
 const DIGESTED_CELL: usize = memory.data(8, 8);
@@ -180,7 +180,7 @@ export class Suggestions {
       return Field.isEnd() ? 0 : RDB_PAYLOAD_DAMAGED;
     const part = (Field.index - 1) % (Field.version + 2);
     const rank = load<u32>(cursor, 8);
-    if (part > <u32>Part.Payload) return Field.isInteger() ? 0 : RDB_PAYLOAD_DAMAGED;
+    if (part > <u32>Part.Data) return Field.isInteger() ? 0 : RDB_PAYLOAD_DAMAGED;
     if (part == Part.Weight) {
       if (!Field.isDouble()) return RDB_PAYLOAD_DAMAGED;
       if (rank != NO_RANK) this.setWeight(rank, <f32>Field.double, false);

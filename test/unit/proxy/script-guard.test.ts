@@ -51,3 +51,10 @@ test("slotmesh 0.4.0 receives no search of a confined user, although it accepts 
   expect(byteText(reply)).toMatch(/^-NOPERM this shard cannot keep a search/);
   expect(received).toEqual(["SELECT", "EVAL"]);
 });
+
+test("a confined user's suggestion commands reach the shard, because they use only their key", async () => {
+  const { shard, received } = await startShard("slotmesh", "+OK");
+  const link = shard.link({ protocol: 2, database: 1, scriptUser: "shop on &* db=1 +@all" }, 0);
+  await sendRequest(link, encodeRequest(["FT.SUGLEN", "key"]));
+  expect(received).toEqual(["SELECT", "FT"]);
+});
