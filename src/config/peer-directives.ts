@@ -45,6 +45,7 @@ export const PEER_DIRECTIVES = {
 
   // Data and scripts
   "hash-seed": emptyString(HIDDEN_IGNORED_START),
+  "search-enable-unstable-features": no(HIDDEN_IGNORED),
   "import-mode": no(HIDDEN_UNSUPPORTED),
   "lazyexpire-nested-arbitrary-keys": yes(HIDDEN_IGNORED),
   "active-defrag-cycle-us": count(500, 0, 100000, HIDDEN_IGNORED),

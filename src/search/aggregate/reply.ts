@@ -4,7 +4,7 @@ import { writeResultMap } from "../results/reply.ts";
 import type { CursorRequest } from "./plan/cursor.ts";
 import type { Pipeline } from "./model.ts";
 import type { Table } from "./run/execution.ts";
-import { type Cell, isArray, type Row, textOf } from "./values.ts";
+import { type Cell, isArray, Pairs, type Row, textOf } from "./values.ts";
 
 /** Some rows of a cursor. */
 export interface Chunk extends Table {
@@ -26,6 +26,7 @@ export function namedRow({ outputs, wholeDocument }: Pipeline, row: Row): Row {
 function writeValue(reply: Reply, value: Cell): void {
   if (value === undefined || value === null) return reply.null();
   if (!isArray(value)) return reply.bulkLatin1(textOf(value));
+  if (value instanceof Pairs) return writeRow(reply, value);
   reply.array(value.length);
   for (const item of value) writeValue(reply, item);
 }

@@ -3,6 +3,9 @@ import { formatValue, parseNumeric } from "../analysis/numbers.ts";
 
 export type Value = number | string | null | readonly Value[];
 
+/** Names and values in turn. A reply has them as a map, and everything else treats them as an array. */
+export class Pairs extends Array<Value> {}
+
 /** Undefined if the row lacks the property. */
 export type Cell = Value | undefined;
 

@@ -3,10 +3,10 @@
 import { MAX_CLAUSES } from "../aggregate/limits.ts";
 import type { Chunk } from "../aggregate/reply.ts";
 import type { Table } from "../aggregate/run/execution.ts";
-import type { Cell, Value } from "../aggregate/values.ts";
+import { type Cell, Pairs, type Value } from "../aggregate/values.ts";
 import { type Codec, MALFORMED, numberOf, readCount, type WordReader } from "./words.ts";
 
-/** A clause adds at most one level of arrays to a value, and a reducer's state adds two. */
+/** On average, a clause adds at most one level of arrays to a value, and a reducer's state adds two. */
 const MAX_DEPTH = MAX_CLAUSES + 2;
 
 /** `String` drops the sign, on which the result of a later division depends. */
@@ -18,7 +18,7 @@ function writeCell(words: string[], cell: Cell): void {
   else if (Object.is(cell, -0)) words.push(NEGATIVE_ZERO);
   else if (typeof cell !== "object") words.push(`${typeof cell === "number" ? "#" : "$"}${cell}`);
   else {
-    words.push(`*${cell.length}`);
+    words.push(`${cell instanceof Pairs ? "%" : "*"}${cell.length}`);
     for (const item of cell) writeCell(words, item);
   }
 }
@@ -30,8 +30,8 @@ function readCell(words: WordReader, depth: number): Cell {
   if (type === "_") return null;
   if (type === "$") return text;
   if (type === "#") return word === NEGATIVE_ZERO ? -0 : numberOf(text);
-  if (type !== "*" || depth === MAX_DEPTH) throw MALFORMED;
-  const items: Value[] = [];
+  if ((type !== "*" && type !== "%") || depth === MAX_DEPTH) throw MALFORMED;
+  const items: Value[] = type === "%" ? new Pairs() : [];
   for (let left = numberOf(text); left > 0; left--) items.push(readCell(words, depth + 1) ?? null);
   return items;
 }

@@ -12,9 +12,14 @@ export interface ReduceClause {
   readonly alias: string | undefined;
 }
 
+interface NamedSortKey {
+  readonly name: string;
+  isDescending: boolean;
+}
+
 interface PageClause {
   readonly kind: "page";
-  order: { readonly name: string; isDescending: boolean }[] | undefined;
+  order: NamedSortKey[] | undefined;
   offset: number;
   limit: number | undefined;
 }
@@ -48,6 +53,19 @@ export type QueryOption = keyof typeof QUERY_OPTIONS;
 export const ALL_QUERY_OPTIONS = Object.keys(QUERY_OPTIONS) as QueryOption[];
 
 export const withoutAt = (name: string): string => (name.startsWith("@") ? name.slice(1) : name);
+
+/** Reads the list after SORTBY. */
+export function readSortKeys(cursor: Cursor): NamedSortKey[] {
+  const order: NamedSortKey[] = [];
+  for (const word of cursor.list("SORTBY")) {
+    if (word.startsWith("@")) order.push({ name: checkedName(word.slice(1)), isDescending: false });
+    else if (order.length > 0 && (isKeyword(word, "ASC") || isKeyword(word, "DESC")))
+      order.at(-1)!.isDescending = isKeyword(word, "DESC");
+    else throw new ReplyError(`MISSING ASC or DESC after sort field (${echo(word)})`);
+  }
+  if (order.length > MAX_KEYS) throw overLimit(MAX_KEYS, "properties in SORTBY");
+  return order;
+}
 
 export class ClauseReader {
   readonly cursor: Cursor;
@@ -160,14 +178,7 @@ export class ClauseReader {
 
   #readOrder(): void {
     const { cursor } = this;
-    const order: PageClause["order"] = [];
-    for (const word of cursor.list("SORTBY")) {
-      if (word.startsWith("@")) order.push({ name: checkedName(word.slice(1)), isDescending: false });
-      else if (order.length > 0 && (isKeyword(word, "ASC") || isKeyword(word, "DESC")))
-        order.at(-1)!.isDescending = isKeyword(word, "DESC");
-      else throw new ReplyError(`MISSING ASC or DESC after sort field (${echo(word)})`);
-    }
-    if (order.length > MAX_KEYS) throw overLimit(MAX_KEYS, "properties in SORTBY");
+    const order = readSortKeys(cursor);
     const max = cursor.accept("MAX") ? cursor.integer("MAX", 0, MAX_RESULTS) : 0;
     if (order.length === 0 && max === 0) return;
     const page = this.#page();

@@ -160,7 +160,8 @@ class PipelineBuilder {
     const keys = clause.keys.map(columnOf);
     const operands: number[] = [];
     const operand = (name: string): number => operands[operands.push(columnOf(name)) - 1]!;
-    const reducers = clause.reducers.map((reducer) => resolveReducer(reducer, operand));
+    const properties = { named: [...this.#columns.keys()], columnOf: operand };
+    const reducers = clause.reducers.map((reducer) => resolveReducer(reducer, properties));
     if (!this.#isGrouped && clause.reducers.some(needsKeys)) this.#used.add(IDENTITY);
     this.#steps.push({ kind: "group", keys, reducers, operands });
 

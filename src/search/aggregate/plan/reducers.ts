@@ -3,8 +3,10 @@ import { lowerAscii } from "../../../resp/ascii.ts";
 import { ReplyError } from "../../../resp/errors.ts";
 import { Cursor } from "../../definition/cursor.ts";
 import { echo } from "../../query/errors.ts";
+import { MAX_RESULTS } from "../../query/limits.ts";
 import { MAX_SAMPLE_SIZE } from "../limits.ts";
 import type { Reducer } from "../model.ts";
+import { Collection } from "../run/collection.ts";
 import {
   Count,
   Distinct,
@@ -14,10 +16,18 @@ import {
   type Statistic,
   Statistics,
 } from "../run/reducers.ts";
-import { type ReduceClause, withoutAt } from "./clauses.ts";
+import { IDENTITY, type SortKey } from "../values.ts";
+import { readSortKeys, type ReduceClause, withoutAt } from "./clauses.ts";
+
+/** The properties of the rows that a GROUPBY receives. */
+interface Properties {
+  /** Those that the earlier clauses and the keys of the GROUPBY have named. */
+  readonly named: readonly string[];
+  readonly columnOf: (name: string) => number;
+}
 
 /** @param property reads the name of a property, and returns its column */
-type Reader = (property: () => number, cursor: Cursor) => Reducer;
+type Reader = (property: () => number, cursor: Cursor, properties: Properties) => Reducer;
 
 const statistic =
   (name: Statistic): Reader =>
@@ -53,8 +63,27 @@ const readRandomSample: Reader = (property, cursor) => {
   return (resources) => new RandomSample(column, size, resources);
 };
 
+const readCollect: Reader = (_property, cursor, { named, columnOf }) => {
+  cursor.choice("COLLECT", ["FIELDS"]);
+  const listed = cursor.accept("*") ? ["*"] : cursor.list("FIELDS");
+  if (listed.length === 0) throw new ReplyError("Bad arguments for COLLECT: FIELDS needs at least one field");
+  const names = listed.length === 1 && listed[0] === "*" ? named : [...new Set(listed.map(withoutAt))];
+  const columns = [IDENTITY, ...names.map(columnOf)];
+  const isDistinct = cursor.accept("DISTINCT") !== undefined;
+  const order: SortKey[] = [];
+  for (const { name, isDescending } of cursor.accept("SORTBY") ? readSortKeys(cursor) : [])
+    order.push({ column: columns.push(columnOf(name)) - 1, isDescending });
+  // Without an order, the page would depend on the shards.
+  if (order.length === 0) order.push({ column: IDENTITY, isDescending: false });
+  const readCount = (): number => cursor.integer("LIMIT", 0, MAX_RESULTS);
+  const [offset, limit] = cursor.accept("LIMIT") ? [readCount(), readCount()] : [0, Infinity];
+  const options = { columns, names, order, isDistinct, offset, limit };
+  return ({ budget }) => new Collection(options, budget);
+};
+
 const READERS: ReadonlyMap<string, Reader> = new Map([
   ["avg", statistic("AVG")],
+  ["collect", readCollect],
   ["count", () => () => new Count()],
   ["count_distinct", distinct("count")],
   ["count_distinctish", distinct("count")],
@@ -68,14 +97,14 @@ const READERS: ReadonlyMap<string, Reader> = new Map([
   ["tolist", distinct("list")],
 ]);
 
-const UNSUPPORTED = new Set(["collect", "hll", "hll_sum"]);
+const UNSUPPORTED = new Set(["hll", "hll_sum"]);
 
-export function resolveReducer({ name, words }: ReduceClause, columnOf: (name: string) => number): Reducer {
+export function resolveReducer({ name, words }: ReduceClause, properties: Properties): Reducer {
   if (UNSUPPORTED.has(lowerAscii(name))) throw new ReplyError(`ERR the reducer ${name} is not supported`);
   const read = READERS.get(lowerAscii(name));
   if (read === undefined) throw new ReplyError(`No such reducer: ${echo(name)}`);
   const cursor = new Cursor(words);
-  const reducer = read(() => columnOf(withoutAt(cursor.word(name))), cursor);
+  const reducer = read(() => properties.columnOf(withoutAt(cursor.word(name))), cursor, properties);
   if (!cursor.isAtEnd)
     throw new ReplyError(`Bad arguments for ${name}: Unknown argument \`${echo(cursor.word(name))}\``);
   return reducer;
@@ -85,4 +114,5 @@ export function resolveReducer({ name, words }: ReduceClause, columnOf: (name: s
 export const resultName = ({ name, words, alias }: ReduceClause): string =>
   alias ?? lowerAscii(`__generated_alias${name}${words.map(withoutAt).join(",")}`);
 
-export const needsKeys = ({ name }: ReduceClause): boolean => lowerAscii(name) === "first_value";
+export const needsKeys = ({ name }: ReduceClause): boolean =>
+  ["collect", "first_value"].includes(lowerAscii(name));

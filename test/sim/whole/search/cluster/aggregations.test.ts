@@ -252,3 +252,19 @@ scenario("a narrow user's groups, ranks and cursors have only the permitted keys
   await runOnAll(cluster, "ACL SETUSER app resetkeys ~*4");
   expect(await elsewhere.call("FT.CURSOR", "READ", "i", id)).toStartWith("-NOPERM");
 });
+
+scenario("COLLECT has the rows of all shards, also through another node's cursor", async (sim) => {
+  const cluster = await startWithIndex(sim);
+  const [first, second] = mastersOf(cluster);
+  const collect = "REDUCE COLLECT 11 FIELDS 1 @third DISTINCT SORTBY 2 @n DESC LIMIT 1 2 AS rows";
+  const line = `FT.AGGREGATE i * LOAD 1 @n APPLY floor(@n/12) AS half APPLY floor(@n/4) AS third GROUPBY 1 @half ${collect} SORTBY 1 @half`;
+  const group = (half: number) => [
+    "half",
+    `${half}`,
+    "rows",
+    [1, 0].map((n) => ["third", `${3 * half + n}`]),
+  ];
+  for (const server of cluster.servers) expect(await run(server, line)).toEqual([2, group(0), group(1)]);
+  const [, id] = (await run(first, `${line} WITHCURSOR COUNT 1`)) as [Plain, number];
+  expect(await run(second, `FT.CURSOR READ i ${id} COUNT 2`)).toEqual([[1, group(1)], 0]);
+});
