@@ -152,7 +152,7 @@ export const allowsRow = ({ commands, databases }: Selector, { id, command }: Ro
 /** Returns the row of the other command that a request runs, if any. */
 export function wrappedRow(table: CommandTable, { command }: Row, args: Args): Row | undefined {
   const name = command.wraps?.(args);
-  return name === undefined ? undefined : table.rows.find(({ fullName }) => fullName === name);
+  return name === undefined ? undefined : table.rows[table.idOf(name)];
 }
 
 function usesSelectedDatabase(row: Row): boolean {

@@ -131,6 +131,7 @@ export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
     "number of uncompressed nodes at each end of a list; values below 3, including 0, act as 3",
   "list-max-listpack-size":
     "maximum number of elements per list node, or -1 to -5 for a size limit of 4 to 64 KiB",
+  "search-default-dialect": "dialect of a search that this node receives without DIALECT",
   "search-timeout":
     "milliseconds that a search may run, and may wait for an incomplete index, before it fails; 0 means no limit",
   "set-max-intset-entries": "maximum number of members of a set in the compact intset encoding",

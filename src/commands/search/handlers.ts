@@ -22,6 +22,15 @@ export function wordsOf(args: Args, command: string, minCount: number): string[]
   return words;
 }
 
+/**
+ * Names the default dialect after the query, where a client's DIALECT overrides it. The shards receive these words, so
+ * they all use this node's default.
+ */
+function withDialect({ admin }: Context["server"], words: string[]): string[] {
+  const dialect = admin.config.text("search-default-dialect");
+  return dialect === "1" ? words : words.toSpliced(2, 0, "DIALECT", dialect);
+}
+
 export function create({ client, server }: Context, args: Args, reply: Reply): void {
   const words = wordsOf(args, "FT.CREATE", 1);
   if (words.length < 4) throw wrongArgumentCount("_FT.CREATE"); // RediSearch names its internal command
@@ -66,11 +75,11 @@ export function info({ client, server }: Context, args: Args, reply: Reply): voi
 }
 
 export function search({ client, server }: Context, args: Args, reply: Reply): void {
-  server.search.search(client, wordsOf(args, "FT.SEARCH", 2), reply);
+  server.search.search(client, withDialect(server, wordsOf(args, "FT.SEARCH", 2)), reply);
 }
 
 export function aggregate({ client, server }: Context, args: Args, reply: Reply): void {
-  server.search.aggregate(client, "aggregate", wordsOf(args, "FT.AGGREGATE", 2), reply);
+  server.search.aggregate(client, "aggregate", withDialect(server, wordsOf(args, "FT.AGGREGATE", 2)), reply);
 }
 
 export function hybrid({ client, server }: Context, args: Args, reply: Reply): void {
@@ -80,7 +89,12 @@ export function hybrid({ client, server }: Context, args: Args, reply: Reply): v
 export const explain =
   (command: ExplainCommand) =>
   ({ client, server }: Context, args: Args, reply: Reply): void =>
-    server.search.explain(client, command, wordsOf(args, command.toUpperCase(), 2), reply);
+    server.search.explain(
+      client,
+      command,
+      withDialect(server, wordsOf(args, command.toUpperCase(), 2)),
+      reply,
+    );
 
 const QUERY_KINDS: readonly QueryKind[] = ["search", "aggregate", "hybrid"];
 
@@ -100,7 +114,13 @@ export function profile({ client, server }: Context, args: Args, reply: Reply): 
   if (!args.is(isLimited ? 4 : 3, "QUERY")) throw new ReplyError("The QUERY keyword is expected");
   const query = words.toSpliced(1, isLimited ? 3 : 2);
   if (query.length < 2) throw wrongArgumentCount("FT.PROFILE");
-  server.search.profile(client, kind, isLimited, query, reply);
+  server.search.profile(
+    client,
+    kind,
+    isLimited,
+    kind === "hybrid" ? query : withDialect(server, query),
+    reply,
+  );
 }
 
 export function tagValues({ client, server }: Context, args: Args, reply: Reply): void {

@@ -1,6 +1,7 @@
 // Command table entries for the search commands. Their flags, arities and categories are those of RediSearch, so
 // each handler checks the number of its arguments.
 import { family } from "../family.ts";
+import { config, configCommand } from "./config.ts";
 import {
   aggregate,
   alias,
@@ -128,6 +129,17 @@ export const searchFamily = family("search", [
     coversCluster: true,
     usesDatabase: true,
     run: alter,
+  },
+  {
+    name: "ft.config",
+    arity: -1,
+    flags: ["admin", "noscript", "loading", "stale", "module"],
+    since: "1.0.0",
+    complexity: "O(1)",
+    summary: "Reads or changes a search directive of this node, like CONFIG GET and CONFIG SET.",
+    syntax: "action(GET | SET) option [value]",
+    wraps: configCommand,
+    run: config,
   },
   {
     name: "ft.create",

@@ -25,7 +25,7 @@ export function set(ctx: Context, args: Args): void {
   ctx.server.admin.configure(ctx.client, pairs, answerSet);
 }
 
-function answerSet(reply: Reply, refused?: ConfigSetError): void {
+export function answerSet(reply: Reply, refused?: ConfigSetError): void {
   if (refused === undefined) return reply.ok();
   const { argument, reason } = refused;
   throw new ReplyError(

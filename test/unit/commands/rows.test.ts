@@ -54,6 +54,7 @@ const LOOSE_ARITY: ReadonlySet<string> = new Set([
   "cluster|migrateslots",
   "ft.aggregate",
   "ft.alter",
+  "ft.config",
   "ft.create",
   "ft.cursor",
   "ft.dropindex",

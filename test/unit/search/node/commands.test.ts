@@ -67,7 +67,7 @@ test.each([
 
 test("only the supported commands are listed", () => {
   const names =
-    "_list aggregate aliasadd aliasdel aliaslist aliasupdate alter create cursor dropindex explain explaincli hybrid info profile search syndump synupdate tagvals sugadd sugdel sugget suglen"
+    "_list aggregate aliasadd aliasdel aliaslist aliasupdate alter config create cursor dropindex explain explaincli hybrid info profile search syndump synupdate tagvals sugadd sugdel sugget suglen"
       .split(" ")
       .map((name) => `ft.${name}`);
   expect(must("COMMAND LIST FILTERBY MODULE search")).toEqual(names);

@@ -1,9 +1,9 @@
-// Profiles and explanations of queries across three shards.
+// Profiles, explanations and the default dialect across three shards.
 import { expect } from "bun:test";
 import type { Plain } from "../../../../support/resp.ts";
 import { valueIn } from "../../../../support/search/bare-node.ts";
 import { scenario } from "../../steps.ts";
-import { KEYS, mastersOf, run, startWithIndex } from "./steps.ts";
+import { attempt, KEYS, mastersOf, run, startWithIndex } from "./steps.ts";
 
 scenario("a profile has the whole result, and the counts of each shard", async (sim) => {
   const cluster = await startWithIndex(sim, { replicas: 1 });
@@ -26,4 +26,12 @@ scenario("every node explains and profiles a query through a new alias", async (
     expect(await run(server, "FT.EXPLAIN live *")).toBe("<WILDCARD>\n");
     expect(await run(server, "FT.PROFILE live SEARCH QUERY * LIMIT 0 0")).toContainEqual([KEYS.length]);
   }
+});
+
+scenario("all shards use the default dialect of the node that receives the query", async (sim) => {
+  const [first, second] = mastersOf(await startWithIndex(sim));
+  await run(first, "FT.CONFIG SET DEFAULT_DIALECT 2");
+  // Only dialect 2 has comparisons.
+  expect(await run(first, "FT.SEARCH i @n>=4 LIMIT 0 0")).toEqual([KEYS.length - 4]);
+  expect(await attempt(second, "FT.SEARCH i @n>=4 LIMIT 0 0")).toStartWith("-Syntax error");
 });

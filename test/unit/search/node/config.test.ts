@@ -1,0 +1,58 @@
+// Tests FT.CONFIG and the default dialect on one node.
+import { beforeEach, expect, test } from "bun:test";
+import { fileScope } from "../../../support/cleanup.ts";
+import { lineClient } from "../../../support/line-client.ts";
+import { Peer } from "../../../support/node.ts";
+import { searchNode } from "../../../support/search/bare-node.ts";
+
+const { node, ask, must } = searchNode(fileScope());
+
+beforeEach(() => void must("CONFIG SET search-timeout 5000 search-default-dialect 1"));
+
+test("the options are other names of the directives", () => {
+  expect(must("FT.CONFIG SET timeout 700; CONFIG GET search-timeout")).toEqual(["search-timeout", "700"]);
+  expect(must("FT.CONFIG GET *")).toEqual([
+    ["DEFAULT_DIALECT", "1"],
+    ["TIMEOUT", "700"],
+  ]);
+  const peer = new Peer(node);
+  peer.must("HELLO", "3");
+  expect(peer.must("FT.CONFIG", "GET", "TIMEOUT")).toBe("%1\r\n+TIMEOUT\r\n$3\r\n700\r\n");
+});
+
+test.each(["SEARCH i", "AGGREGATE i", "EXPLAIN i", "PROFILE i SEARCH QUERY"])(
+  "FT.%s uses the default dialect, unless it names one",
+  (command) => {
+    must("FLUSHALL; FT.CREATE i SCHEMA t TEXT");
+    expect(ask(`FT.${command} (*)`)).toStartWith("-Syntax error");
+    expect(must(`FT.CONFIG SET DEFAULT_DIALECT 2; FT.${command} (*)`)).toEqual(expect.anything());
+    expect(ask(`FT.${command} (*) DIALECT 1`)).toStartWith("-Syntax error");
+  },
+);
+
+test.each([
+  ["GET", "wrong number of arguments"],
+  ["SET TIMEOUT", "wrong number of arguments"],
+  ["HELP TIMEOUT", "FT.CONFIG HELP is not supported"],
+  ["GET MINPREFIX", "the option MINPREFIX is not supported"],
+  ["SET * 1", "the option * is not supported"],
+  ["SET DEFAULT_DIALECT 3", "between 1 and 2"],
+])("FT.CONFIG %s is an error", (words, error) => expect(ask(`FT.CONFIG ${words}`)).toContain(error));
+
+test.each([
+  ["+@search", [false, false]],
+  ["+@all -config|set", [true, false]],
+  ["+config +ft.config|get", [true, false]],
+  ["+config +@search", [true, true]],
+])("a user with %s may get and set: %j", (rules, expected) => {
+  must(`ACL SETUSER u reset on nopass ${rules}`);
+  const isAllowed = (words: string) =>
+    !String(lineClient(node).ask(`AUTH u any; FT.CONFIG ${words}`)).startsWith("-NOPERM");
+  expect(["GET TIMEOUT", "SET TIMEOUT 1"].map(isAllowed)).toEqual(expected);
+});
+
+const renamed = searchNode(fileScope(), { "rename-command": "CONFIG SECRET" });
+
+test("FT.CONFIG is no way around rename-command", () => {
+  expect(renamed.ask("FT.CONFIG SET TIMEOUT 1")).toStartWith("-ERR FT.CONFIG is disabled");
+});
