@@ -32,7 +32,11 @@ test.each([
 test("the tree has the conditions, and LIMITED counts those of a union", () => {
   const query = 'QUERY "(fig|plum) @g:{x}" VERBATIM SLOP 1';
   const treeWith = (...union: unknown[]) => [
-    ...["Type", "INTERSECT", "Attributes", "{ $slop: 1; }", "Child iterators"],
+    "Type",
+    "INTERSECT",
+    "Attributes",
+    "{ $slop: 1; }",
+    "Child iterators",
     [
       ["Type", "UNION", ...union],
       ["Type", "TAG", "Term", "TAG:@g { x }"],
