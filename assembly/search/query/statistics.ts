@@ -11,7 +11,7 @@ export class Statistics {
   documents: u32;
   terms: u32;
 
-  /** Returns the number of documents that contain the term in an item. A term that was not counted is new, and so rare. */
+  /** Returns the number of documents that contain the term in an item. The list omits terms of one document, and new ones. */
   containing(item: usize): u32 {
     const start = changetype<usize>(this);
     for (let low: u32 = 0, high = this.terms; low < high;) {

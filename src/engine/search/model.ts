@@ -215,7 +215,7 @@ export interface Statistics {
   readonly documents: number;
   /** The sum of the documents' lengths. */
   readonly length: number;
-  /** The number of documents that contain each term. A term starts with its range of the dictionary. */
+  /** The number of documents that contain each term, by default 1. A term starts with its range of the dictionary. */
   readonly terms: ReadonlyMap<string, number>;
 }
 

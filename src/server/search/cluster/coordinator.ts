@@ -172,7 +172,7 @@ export class Coordinator {
     const { catalog, state } = this.parts;
     const gather = (entry: IndexEntry): void => {
       const { queries = [], ...inquiry } = plan(entry.definition);
-      this.#ask(operation, { ...inquiry, entry, superseded }, statisticsFor(queries));
+      this.#ask(operation, { ...inquiry, entry, superseded }, statisticsFor(entry.definition, queries));
     };
     const superseded = (newer: CatalogEntry): void => {
       const { definition } = newer;

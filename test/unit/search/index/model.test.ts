@@ -1,7 +1,8 @@
 // Compares the engine's search index with a scan, after random writes and defragmentation.
 import { expect, test } from "bun:test";
 import type { Hit, IndexedDocument, Order, Query, Visibility } from "../../../../src/engine/search/model.ts";
-import { measuredFilter, sumStatistics } from "../../../../src/search/cluster/statistics.ts";
+import { measuredFilter, STATISTICS, sumStatistics } from "../../../../src/search/cluster/statistics.ts";
+import { WordReader } from "../../../../src/search/cluster/words.ts";
 import { slotOf } from "../../../support/load/slots.ts";
 import { type Random, seeded } from "../../../support/random.ts";
 import { repetitions } from "../../../support/repetitions.ts";
@@ -68,8 +69,10 @@ function checkStatistics({ index }: IndexFixture, query: Query, { keyPatterns }:
   const parts = [0x03, 0x0c, 0xf0].map((bits) =>
     index.statistics(measuredFilter([query]), { slots: new Uint8Array(2048).fill(bits), keyPatterns }, never),
   );
-  const statistics = sumStatistics(parts);
-  expect(statistics).toEqual(index.statistics(measuredFilter([query]), visibility, never));
+  const statistics = sumStatistics(
+    parts.map((part) => STATISTICS.read(new WordReader(STATISTICS.write(part)))),
+  );
+  expect(statistics).toEqual(sumStatistics([index.statistics(measuredFilter([query]), visibility, never)]));
   expect(index.search({ ...query, statistics }, visibility, never)).toEqual(
     index.search(query, visibility, never),
   );

@@ -35,10 +35,10 @@ const QUERIES = [
 const VECTOR = ["PARAMS", 2, "q", "A"];
 
 /** The shards differ in their words and in the lengths of their documents. */
-async function prepare(sim: Simulation): Promise<{ cluster: Cluster; single: Server }> {
+async function prepare(sim: Simulation, create = CREATE): Promise<{ cluster: Cluster; single: Server }> {
   const { random } = sim;
   const [cluster, single] = [await startCluster(sim), await startStandalone(sim, 99)];
-  for (const server of [cluster.servers[0]!, single]) await run(server, CREATE);
+  for (const server of [cluster.servers[0]!, single]) await run(server, create);
   for (const server of [...cluster.servers, single]) await run(server, USER);
   for (let n = 0; n < 90; n++) {
     const at = n % SLOTS.length;
@@ -111,6 +111,12 @@ scenario("three shards score like one server, for every scorer and user", async 
       for (const scorer of user === "app" ? ["BM25STD", "TFIDF"] : Object.keys(SCORERS))
         for (const request of requestsOf(query, scorer)) await expectSame(actual, expected, request);
   }
+});
+
+scenario("the order of * is a single server's also if documents have their own scores", async (sim) => {
+  const { cluster, single } = await prepare(sim, CREATE.replace("SCHEMA", "SCORE_FIELD n SCHEMA"));
+  for (const request of requestsOf("*", "BM25STD"))
+    await expectSame(cluster.servers[0]!.connect(), single.connect(), request);
 });
 
 scenario("scores count each document once while slots move", async (sim) => {
