@@ -7,8 +7,8 @@ const LAYERS = {
   "src/server": `base connections access writes pubsub execution persistence replication migration cluster catalogs
     search series settings sentinel introspection lifecycle`,
   "src/proxy": "routing config upstream connection sharded pinned",
-  assembly: `base heap wire formats table tree quicklist entrylog kinds keyspace eviction prefetch pipeline keys
-    string bitmap hyperloglog list hash set zset geo stream calls rdb extended search host debug lua`,
+  assembly: `base heap wire formats table tree quicklist entrylog kinds rows vector keyspace eviction prefetch
+    pipeline keys string bitmap hyperloglog list hash set zset geo stream calls rdb extended search host debug lua`,
 };
 
 const forbid = (name, from, to) => ({ name, severity: "error", from, to });

@@ -777,7 +777,7 @@ export const REGEX_UNSUPPORTED = -1;
 /** The library could not be loaded, or it threw an unexpected error. */
 export const REGEX_FAILED = -2;
 
-// --- Vector indexes (search/vector/) -----------------------------------------------------------------------
+// --- Vector indexes (vector/) -----------------------------------------------------------------------
 export const VECTOR_FLAT = 0;
 export const VECTOR_HNSW = 1;
 export const VECTOR_L2 = 0;

@@ -3,8 +3,8 @@
 import { slotOf } from "../base/crc16";
 import { sizeOf } from "../heap/heap";
 import { Gap } from "../search/store/block";
-import { scoreOfName } from "../search/store/names";
-import { ID_ITEM_BYTES, idItemOf, idOf } from "../search/store/ids";
+import { scoreOfName } from "../rows/names";
+import { ID_ITEM_BYTES, idItemOf, idOf } from "../rows/ids";
 import { INDEXES, SearchIndex, indexOf } from "../search/store/index";
 import { hasCell } from "../search/store/links";
 import { Postings } from "../search/store/postings";
@@ -12,7 +12,7 @@ import { Item } from "../table/item";
 import { TableRecord } from "../table/record";
 import { assertBlock } from "./checkheap";
 import { checkTable } from "./checktable";
-import { checkVectorIndex } from "../search/vector/check";
+import { checkVectorIndex } from "../vector/check";
 import { checkCells } from "./checkzset";
 
 export function checkSearchIndexes(): void {

@@ -1,9 +1,9 @@
 // Lets tests use a vector index without a search index around it.
 import { DefragBudget } from "../kinds/relocation";
-import { VectorIndex } from "../search/vector/index";
-import { NO_NODE } from "../search/vector/store";
+import { VectorIndex } from "../vector/index";
+import { NO_NODE } from "../vector/store";
 
-export { checkVectorIndex } from "../search/vector/check";
+export { checkVectorIndex } from "../vector/check";
 
 /** The state of the current search. Callbacks have no closures. */
 let offersEnd: usize = 0;

@@ -17,12 +17,12 @@ import {
   setSearchable,
   setVectors,
 } from "./store/documents";
-import { readId } from "./store/ids";
+import { readId } from "../rows/ids";
 import { indexOf } from "./store/index";
 import { MERGER } from "./store/patch";
 import { DocumentRecord } from "./store/record";
-import { NO_ID } from "./store/rows";
-import { VectorIndex } from "./vector/index";
+import { NO_ID } from "../rows/rows";
+import { VectorIndex } from "../vector/index";
 
 const INPUT = Scratch.at(memory.data(8192, 16), 8192);
 

@@ -1,6 +1,6 @@
 // Finds the elements that are nearest to a vector, and that satisfy a filter.
 import { Scratch } from "../../heap/scratch";
-import { VECTOR_DONE, VECTOR_NO_MEMORY, VECTOR_OVERDUE, scanStore } from "../../search/vector/query";
+import { VECTOR_DONE, VECTOR_NO_MEMORY, VECTOR_OVERDUE, scanStore } from "../../vector/query";
 import { Candidate, Candidates, Queue } from "../../heap/queue";
 import { Item } from "../../table/item";
 import { filterSteps, matchesFilter } from "./filter/index";
@@ -33,7 +33,7 @@ export class NearestSearch {
     return current;
   }
 
-  /** Searches for a vector in its stored form. Returns a status of search/vector/query.ts. */
+  /** Searches for a vector in its stored form. Returns a status of vector/query.ts. */
   run(query: usize): i32 {
     const accepts = (id: u32): bool => current.accepts(id);
     const offer = (id: u32, distance: f32): void => current.offer(id, distance);

@@ -1,6 +1,6 @@
 // The graph as VLINKS and the RDB form show it. Redis expects links at every node, so each ring of twins
-// (search/vector/graph.ts) appears as a chain on level 0, which starts at the twin that has the links.
-import { Graph } from "../../search/vector/graph";
+// (vector/graph.ts) appears as a chain on level 0, which starts at the twin that has the links.
+import { Graph } from "../../vector/graph";
 
 export function levelsOf(graph: Graph, node: u32): u32 {
   return max(graph.vertex(node).levels, 1);

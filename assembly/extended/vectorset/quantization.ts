@@ -1,7 +1,7 @@
 // Converts between a vector of 32-bit floats and its stored form, which is normalized and may be quantized. The
 // operations and their order give the same bits as in Redis, so a replica of a Redis master has the same data.
-import { HAMMING, INT8_COSINE, UNIT_COSINE, vectorBytesOf } from "../../search/vector/metrics";
-import { INT8_MAX, Scale, int8Bytes, setRange } from "../../search/vector/quantized";
+import { HAMMING, INT8_COSINE, UNIT_COSINE, vectorBytesOf } from "../../vector/metrics";
+import { INT8_MAX, Scale, int8Bytes, setRange } from "../../vector/quantized";
 
 /** The numbers are those of the RDB form. */
 export const enum Quantization {

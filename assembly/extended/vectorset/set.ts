@@ -3,16 +3,16 @@
 //
 //   names: by element id, an `Element`
 import { VECTOR_HNSW } from "../../abi";
-import { Names } from "../../search/store/names";
-import { NO_ID } from "../../search/store/rows";
-import { Graph } from "../../search/vector/graph";
-import { VectorIndex } from "../../search/vector/index";
-import { Scale } from "../../search/vector/quantized";
+import { Names } from "../../rows/names";
+import { NO_ID } from "../../rows/rows";
+import { Graph } from "../../vector/graph";
+import { VectorIndex } from "../../vector/index";
+import { Scale } from "../../vector/quantized";
 import { createItem } from "../../table/item";
 import { matrixBytesOf } from "./projection";
 import { Quantization, metricOf, rawBytesOf } from "./quantization";
 
-/** The limits and the default of Redis. The graph uses at most MAX_M (search/vector/links.ts). */
+/** The limits and the default of Redis. The graph uses at most MAX_M (vector/links.ts). */
 export const MAX_DIMENSIONS: u32 = 65536;
 export const MAX_ASKED_M: u32 = 4096;
 export const DEFAULT_M: u32 = 16;

@@ -5,7 +5,7 @@ import { free } from "../../heap/heap";
 import { relocate } from "../../heap/sparse";
 import { recordOf, registerKind } from "../../kinds/extended";
 import { DefragBudget, NODE_COST, RELOCATED, relocateBlock } from "../../kinds/relocation";
-import { checkVectorIndex } from "../../search/vector/check";
+import { checkVectorIndex } from "../../vector/check";
 import { Item } from "../../table/item";
 import { relocatePath } from "../../tree/move";
 import { countCells, releaseTree, treeBytes } from "../../tree/tree";

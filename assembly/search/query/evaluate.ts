@@ -14,7 +14,7 @@ import {
   FILTER_WITHIN,
   SEARCH_WORD_BITS,
 } from "../../abi";
-import { idOf } from "../store/ids";
+import { idOf } from "../../rows/ids";
 import { Document } from "../store/index";
 import { DocumentRecord } from "../store/record";
 import { Node, RadiusNode, RangeNode, WithinNode } from "./filter";

@@ -12,8 +12,8 @@ import {
 } from "../../abi";
 import { takeSearchHits } from "../../env";
 import { Scratch } from "../../heap/scratch";
-import { leadingValue } from "../store/names";
-import { idOf } from "../store/ids";
+import { leadingValue } from "../../rows/names";
+import { idOf } from "../../rows/ids";
 import { Document, SearchIndex } from "../store/index";
 import { Numbers } from "../store/record";
 import { hasExactCandidates, visitCandidates } from "./candidates";

@@ -2,7 +2,7 @@
 import { FILTER_ALL, SEARCH_NO_MEMORY, VECTOR_HNSW } from "../../abi";
 import { Scratch } from "../../heap/scratch";
 import { Document } from "../store/index";
-import { VECTOR_NO_MEMORY } from "../vector/query";
+import { VECTOR_NO_MEMORY } from "../../vector/query";
 import { visitCandidates } from "./candidates";
 import { distanceFrom, evaluate, isVisible } from "./evaluate";
 import { Hit, Ranking } from "./ranking";

@@ -6,7 +6,7 @@
 import { sizeOf } from "../../heap/heap";
 import { relocateBlock } from "../../kinds/relocation";
 import { Block } from "./block";
-import { Meter } from "./meter";
+import { Meter } from "../../rows/meter";
 
 @unmanaged
 export class Postings {

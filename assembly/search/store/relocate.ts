@@ -16,10 +16,10 @@ import { findMember, replaceMember } from "../../table/members";
 import { TableRecord } from "../../table/record";
 import { movedItem, relocatePath } from "../../tree/move";
 import { countCells } from "../../tree/tree";
-import { idItemOf } from "./ids";
+import { idItemOf } from "../../rows/ids";
 import { Document, Field, INDEXES, SearchIndex, indexOf } from "./index";
 import { fieldOfEntry } from "./links";
-import { NO_ID } from "./rows";
+import { NO_ID } from "../../rows/rows";
 
 const HEADERS: u32 = 0;
 const KEY_TABLE: u32 = 1;

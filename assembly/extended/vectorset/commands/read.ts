@@ -1,8 +1,8 @@
 // The commands that describe a set or one element: VCARD, VDIM, VINFO, VISMEMBER, VGETATTR, VEMB and VLINKS.
 import { REFUSED_ARITY, REFUSED_OUT_OF_MEMORY } from "../../../abi";
-import { NO_ID } from "../../../search/store/rows";
-import { distanceBetween } from "../../../search/vector/metrics";
-import { NO_NODE } from "../../../search/vector/store";
+import { NO_ID } from "../../../rows/rows";
+import { distanceBetween } from "../../../vector/metrics";
+import { NO_NODE } from "../../../vector/store";
 import { Args, isWord } from "../../../wire/args";
 import { refuse } from "../../../wire/refusal";
 import {

@@ -1,8 +1,8 @@
 // VSIM.
 import { REFUSED_OUT_OF_MEMORY, STATE_PROTOCOL } from "../../../abi";
 import { parseDouble, parsedDouble } from "../../../base/double";
-import { NO_ID } from "../../../search/store/rows";
-import { VECTOR_NO_MEMORY, VECTOR_OVERDUE } from "../../../search/vector/query";
+import { NO_ID } from "../../../rows/rows";
+import { VECTOR_NO_MEMORY, VECTOR_OVERDUE } from "../../../vector/query";
 import { Candidates } from "../../../heap/queue";
 import { Args, isWord } from "../../../wire/args";
 import { Cause, Refusal, refuse } from "../../../wire/refusal";

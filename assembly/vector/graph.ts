@@ -12,9 +12,9 @@
 //   vertices   by node: a `Vertex`
 //   baseLinks  by node: the `Links` of level 0
 //   marks      by node: the number of the last walk that visited it
-import { VECTOR_IP } from "../../abi";
-import { alloc, free, sizeOf } from "../../heap/heap";
-import { Column } from "../column";
+import { VECTOR_IP } from "../abi";
+import { alloc, free, sizeOf } from "../heap/heap";
+import { Column } from "../rows/column";
 import { Links, MAX_M } from "./links";
 import { distanceBetween, l2MetricOf } from "./metrics";
 import { Ring, replaceInRing } from "./ring";

@@ -1,8 +1,8 @@
-// A column whose rows are taken and freed one by one. A row's number is the id of a document or of a term. Ids are
+// A column whose rows are taken and freed one by one. A row's number is the id of a document or of a name. Ids are
 // reused, so they stay dense.
 //
 //   row in use: | address of an item u32 | … |    free row: | 0 u32 | next free id + 1, u32 | … |
-import { Column } from "../column";
+import { Column } from "./column";
 
 export const NO_ID: u32 = u32.MAX_VALUE;
 

@@ -2,7 +2,7 @@
 //
 // Both kernels add in the same order, so a distance has the same bits whichever kernel computed it. No distance is
 // NaN: a sum that is not finite becomes +Infinity, which keeps every comparison a total order.
-import { VECTOR_COSINE } from "../../abi";
+import { VECTOR_COSINE } from "../abi";
 
 /** The bytes of each vector that one loop iteration reads. */
 const STRIDE: u32 = 32;

@@ -1,6 +1,6 @@
 // Selects the layout and the kernels of a metric. Search indexes have the VECTOR_ metrics of abi.ts, and vector sets
 // have those of this file.
-import { VECTOR_L2 } from "../../abi";
+import { VECTOR_L2 } from "../abi";
 import { floatDistance, floatDistancesToFour, squaredLength } from "./kernels";
 import { Scale, bitsBytes, hammingDistance, int8Bytes, int8Distance, int8DistancesToFour } from "./quantized";
 

@@ -1,5 +1,5 @@
 // Consistency checks of a vector index.
-import { equal } from "../../base/bytes";
+import { equal } from "../base/bytes";
 import { Graph } from "./graph";
 import { VectorIndex } from "./index";
 import { NO_NODE, VectorStore } from "./store";

@@ -1,9 +1,9 @@
 // The index of one VECTOR field or vector set: the documents' vectors, and for HNSW a graph over them.
-import { VECTOR_HNSW } from "../../abi";
-import { equal } from "../../base/bytes";
-import { alloc, free } from "../../heap/heap";
-import { relocate } from "../../heap/sparse";
-import { DefragBudget, RELOCATED } from "../../kinds/relocation";
+import { VECTOR_HNSW } from "../abi";
+import { equal } from "../base/bytes";
+import { alloc, free } from "../heap/heap";
+import { relocate } from "../heap/sparse";
+import { DefragBudget, RELOCATED } from "../kinds/relocation";
 import { Graph } from "./graph";
 import { insertNode } from "./insertion";
 import { prepareVector } from "./kernels";
@@ -109,8 +109,9 @@ export class VectorIndex {
     const left = vectors.count - steps;
     if (this.hasGraph()) for (let node = left; node < vectors.count; node++) this.graph().freeLevels(node);
     vectors.count = left;
-    this.shrink();
     if (left != 0) return false;
+    // Shrinking a column that keeps rows may allocate, which a release must not do.
+    this.shrink();
     if (this.hasGraph()) free(this.graphBlock);
     free(changetype<usize>(vectors));
     free(changetype<usize>(this));

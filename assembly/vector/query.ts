@@ -1,7 +1,7 @@
 // Finds the documents near a query vector, by an exact scan or by a walk through an HNSW graph.
 import { Graph } from "./graph";
 import { Links } from "./links";
-import { Candidate, Candidates } from "../../heap/queue";
+import { Candidate, Candidates } from "../heap/queue";
 import { NO_NODE, VectorStore } from "./store";
 import { Walk } from "./walk";
 

@@ -1,5 +1,5 @@
 // Allocates blocks and keeps their total size, so that FT.INFO need not walk an index.
-import { NewAddress, alloc, free, resize, sizeOf } from "../../heap/heap";
+import { NewAddress, alloc, free, resize, sizeOf } from "../heap/heap";
 
 @unmanaged
 export class Meter {

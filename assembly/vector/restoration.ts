@@ -1,7 +1,7 @@
 // Restores a saved HNSW graph node by node, which is much faster than inserting the nodes again. The saved graph is
 // untrusted, and may have more links than this one has room for. A link is therefore only a suggestion, which is taken
 // when its second node arrives. At the end, the nodes that a walk cannot reach are inserted again.
-import { equal } from "../../base/bytes";
+import { equal } from "../base/bytes";
 import { Graph } from "./graph";
 import { MAX_LEVELS, insertNode, startVertex } from "./insertion";
 import { mergeRings, startRing } from "./ring";

@@ -1,10 +1,10 @@
 // A best-first search on one level of an HNSW graph (SEARCH-LAYER in the paper). The caller decides what is a
 // result: an insertion keeps nodes, and a query keeps the documents that its filter accepts. The queues are static,
 // so only one walk exists at a time.
-import { Scratch } from "../../heap/scratch";
+import { Scratch } from "../heap/scratch";
 import { Graph } from "./graph";
 import { MAX_LINKS } from "./links";
-import { Candidate, Candidates, Queue } from "../../heap/queue";
+import { Candidate, Candidates, Queue } from "../heap/queue";
 import { NO_NODE } from "./store";
 
 /** The paper's greedy descent, of width 1, ends in a wrong cluster too often for a narrow search to recover. */

@@ -1,10 +1,10 @@
-// The items (table/item.ts) of keys and terms. The payload is the id of the document or term, in the form of an item:
+// The items (table/item.ts) of keys and names. The payload is the id of the document or name, in the form of an item:
 //
-//   | length | key or term | 4 u8 | id u32, big-endian |
+//   | length | key or name | 4 u8 | id u32, big-endian |
 //
-// The cells of a field's tree point to this id item. Equal numbers are then ordered by id, which takes constant time
+// The cells of a search field's tree point to this id item. Equal numbers are then ordered by id, which takes constant time
 // however long the keys are.
-import { Item, Length, createItem } from "../../table/item";
+import { Item, Length, createItem } from "../table/item";
 
 export const ID_ITEM_BYTES: u32 = 5;
 

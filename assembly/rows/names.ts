@@ -2,13 +2,13 @@
 //
 // The order is a B+tree (tree/tree.ts). A cell's score is the name's first bytes, so most comparisons read no name.
 // It points to the name's item.
-import { free } from "../../heap/heap";
-import { copyIfQuarantined } from "../../heap/sparse";
-import { Item } from "../../table/item";
-import { movedItem } from "../../tree/move";
-import { Leaf } from "../../tree/node";
-import { foundCell, foundLeaf, searchMember } from "../../tree/search";
-import { insertCell, removeCell } from "../../tree/tree";
+import { free } from "../heap/heap";
+import { copyIfQuarantined } from "../heap/sparse";
+import { Item } from "../table/item";
+import { movedItem } from "../tree/move";
+import { Leaf } from "../tree/node";
+import { foundCell, foundLeaf, searchMember } from "../tree/search";
+import { insertCell, removeCell } from "../tree/tree";
 import { createWithId, idOf, setId } from "./ids";
 import { Meter } from "./meter";
 import { NO_ID, Rows } from "./rows";

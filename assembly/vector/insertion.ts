@@ -1,10 +1,10 @@
 // Adds a node to an HNSW graph. An insertion never disconnects a level, and never fails: without memory for a queue
 // or for upper levels, the node only gets worse links.
-import { equal } from "../../base/bytes";
-import { murmur64 } from "../../base/murmur";
+import { equal } from "../base/bytes";
+import { murmur64 } from "../base/murmur";
 import { Graph, Vertex } from "./graph";
 import { Links, MAX_LINKS } from "./links";
-import { Candidate, Candidates } from "../../heap/queue";
+import { Candidate, Candidates } from "../heap/queue";
 import { joinRing, startRing } from "./ring";
 import { NO_NODE } from "./store";
 import { Walk } from "./walk";
