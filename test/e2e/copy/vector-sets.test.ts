@@ -37,7 +37,8 @@ async function expectFollowed(
   const following = new Following(source, target, { method });
   await following.copied();
   // Redis 8.8 does not replicate a VADD of an existing element.
-  const updates = source.product === "redis" && method === "psync" ? 0 : 5;
+  const missesUpdates = source.product === "redis" && method === "psync";
+  const updates = missesUpdates ? 0 : 5;
   for (const set of sets)
     await writeAll(source.client, [
       ...set.add(9),
@@ -45,7 +46,8 @@ async function expectFollowed(
       ...set.regroup(5),
       ...set.update(updates),
     ]);
-  expect(await following.finish()).toMatchObject({ ok: true, warnings: [] });
+  const warnings = missesUpdates ? [expect.stringContaining("does not replicate a VADD")] : [];
+  expect(await following.finish()).toMatchObject({ ok: true, warnings });
   expect(await compare(source, target)).toMatchObject(EQUAL);
   for (const set of sets) expect(await set.graphRecall(target.client)).toBeGreaterThan(0.95);
 }

@@ -20,6 +20,7 @@ import { type RepairParts, Repairs } from "./repairs.ts";
 import { Resumption } from "./resumption.ts";
 import { StreamParser } from "./stream-parser.ts";
 import { Translator } from "./translator.ts";
+import { VectorUpdateWarning } from "./vector-updates.ts";
 import { resolveUnknown } from "./unknown-commands.ts";
 import { asOperatorError } from "../../source/values.ts";
 
@@ -46,6 +47,7 @@ export class ShardReplicator {
   readonly #applier: Applier;
   readonly #repairs: Repairs;
   readonly #resumption: Resumption;
+  readonly #vectorUpdates: VectorUpdateWarning;
   #master: SourceMaster;
   #times = new OffsetTimes(0);
   /** Undefined during the snapshot and while resuming. */
@@ -68,6 +70,7 @@ export class ShardReplicator {
     this.#applier = new Applier(parts);
     this.#repairs = new Repairs(parts, this.#applier.diverged);
     this.#resumption = new Resumption(shard);
+    this.#vectorUpdates = new VectorUpdateWarning(shard, parts.sink);
   }
 
   get writes(): number {
@@ -96,7 +99,9 @@ export class ShardReplicator {
       sink.library(code);
     };
     const { link, position } = await this.snapshot.read(
-      overwritten.recordLarge(recordExpiries(overrideSink(sink, { wants, library }), expiries)),
+      overwritten.recordLarge(
+        recordExpiries(overrideSink(this.#vectorUpdates.checking(sink), { wants, library }), expiries),
+      ),
     );
     this.#attach(link, position);
   }
@@ -169,6 +174,7 @@ export class ShardReplicator {
       // Without a rest, a large and busy key would keep the source serializing it all the time.
       if (recopyMs > 0 && batchBytes < BATCH_BYTES / 2) await this.#pause(Math.min(recopyMs, MAX_REST_MS));
       const commands = (await link.readStream(BATCH_BYTES)).flatMap((chunk) => parser.feed(chunk));
+      this.#vectorUpdates.checkCommands(commands);
       const translated = commands.flatMap((command) => this.#translator.translate(command) ?? []);
       const units = await resolveUnknown(translated, this.#master, this.#translator);
       this.#requireOpen();
