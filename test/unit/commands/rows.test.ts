@@ -24,8 +24,10 @@ function isFamily(value: unknown): value is Family {
 
 const each = test.each(commandTable.rows.map((row) => [row.fullName, row] as const));
 
-each("%s has a lowercase name and is found by a case-insensitive lookup", (_, { id, command, container }) => {
-  expect(command.name).toMatch(command.flags.includes("module") ? /^[a-z]+\.[a-z_]+$/ : /^[a-z][a-z0-9_-]*$/);
+each("%s has a lowercase name and is found by a case-insensitive lookup", (_, row) => {
+  const { id, command, container, group } = row;
+  const hasPrefix = command.flags.includes("module") && group !== "vectorset";
+  expect(command.name).toMatch(hasPrefix ? /^[a-z]+\.[a-z_]+$/ : /^[a-z][a-z0-9_-]*$/);
   const bytes = Buffer.from(command.name.toUpperCase());
   expect(commandTable.lookup(bytes, 0, bytes.length, container?.id)).toBe(id);
 });
