@@ -331,8 +331,7 @@ export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
   "enable-debug-assert": "`--engine debug` enables the additional assertions",
   "key-memory-histograms": "INFO has no histograms of key sizes",
   "hash-seed": "the hash seed cannot be chosen",
-  "search-enable-unstable-features":
-    "`REDUCE COLLECT` is always available",
+  "search-enable-unstable-features": "`REDUCE COLLECT` is always available",
   "import-mode": "a master always expires and evicts keys",
   "lazyexpire-nested-arbitrary-keys": "keys expire in the same way inside transactions and scripts",
   "active-defrag-cycle-us": "`active-defrag-cycle-max` limits the time for defragmentation",
