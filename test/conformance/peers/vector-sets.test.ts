@@ -86,7 +86,11 @@ describe.skipIf(!hasPeer("redis"))("beside Redis 8.8", () => {
     for (const subcommand of ["GETKEYS", "GETKEYSANDFLAGS"])
       for (let length = 1; length < 6; length++) {
         const request = ["COMMAND", subcommand, name, ..."kabcd".slice(0, length).split("")];
-        expect(await ours.ask(...request), request.join(" ")).toEqual(await theirs.ask(...request));
+        const reply = await theirs.ask(...request);
+        // Redis declares that a read changes its key.
+        const isRead = subcommand === "GETKEYSANDFLAGS" && READS.includes(name) && Array.isArray(reply);
+        const expected = isRead && !subjectIsRedis() ? [["k", ["RO", "access"]]] : reply;
+        expect(await ours.ask(...request), request.join(" ")).toEqual(expected);
       }
   });
 
