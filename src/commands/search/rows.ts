@@ -151,7 +151,8 @@ export const searchFamily = family("search", [
     summary: "Creates a search index on hashes or JSON documents.",
     syntax:
       "index [ON type(HASH | JSON)] [prefixes(PREFIX count:integer prefix...)] [FILTER filter] " +
-      "[LANGUAGE language] [LANGUAGE_FIELD language_field] [SCORE score:double] [SCORE_FIELD score_field] [SKIPINITIALSCAN] " +
+      "[LANGUAGE language] [LANGUAGE_FIELD language_field] [SCORE score:double] [SCORE_FIELD score_field] " +
+      "[PAYLOAD_FIELD payload_field] [SKIPINITIALSCAN] " +
       "[stopwords(STOPWORDS count:integer word...)] [TEMPORARY seconds:integer] SCHEMA field...",
     equivalents: ["hset", "del"],
     coversCluster: true,
@@ -248,7 +249,7 @@ export const searchFamily = family("search", [
     complexity: "O(N) for N documents that match the most selective part of the query.",
     summary: "Finds documents by text, tags, numbers, location or vector similarity.",
     syntax:
-      "index query [NOCONTENT] [VERBATIM] [WITHSCORES] [return(RETURN count:integer field...)] " +
+      "index query [NOCONTENT] [VERBATIM] [WITHSCORES] [WITHPAYLOADS] [WITHSORTKEYS] [return(RETURN count:integer field...)] " +
       "[summary(SUMMARIZE [fields(FIELDS count:integer field...)] [FRAGS frags:integer] [LEN len:integer] " +
       "[SEPARATOR separator])] [highlight(HIGHLIGHT [fields(FIELDS count:integer field...)] [tags(TAGS open close)])] " +
       "[sort(SORTBY sortby [order(ASC | DESC)])] [page(LIMIT offset:integer num:integer)] " +

@@ -99,9 +99,26 @@ function readRow(words: WordReader): Row {
   };
 }
 
+/** Release 0.4.0 lacks these parts of a row, so they follow the last row, and only if the request has asked for them. */
+type Extras = Pick<Row, "payload">;
+
+const hasExtras = ({ payload }: Extras): boolean => payload !== undefined;
+
+const extraWords = ({ payload }: Extras): string[] => [valueWord(payload)];
+
+const readExtras = (words: WordReader): Extras => ({ payload: valueOf(words.text())?.toString() });
+
 export const RESULTS: Codec<Results> = {
-  write: ({ total, rows }) => [String(total), ...listWords(rows, rowWords)],
-  read: (words) => ({ total: readCount(words), rows: words.list(() => readRow(words)) }),
+  write: ({ total, rows }) => [
+    String(total),
+    ...listWords(rows, rowWords),
+    ...(rows.some(hasExtras) ? ["extras", ...rows.flatMap(extraWords)] : []),
+  ],
+  read(words) {
+    const [total, rows] = [readCount(words), words.list(() => readRow(words))];
+    if (words.accept("extras")) for (const row of rows) Object.assign(row, readExtras(words));
+    return { total, rows };
+  },
 };
 
 export function readCount(words: WordReader): number {

@@ -23,6 +23,7 @@ export function writeInfo(reply: Reply, definition: IndexDefinition, stats: Inde
       language_field: definition.languageField,
       default_score: defaultScore === 0 ? undefined : double(defaultScore),
       score_field: definition.scoreField,
+      payload_field: definition.payloadField,
       indexes_all: "false",
     }),
     attributes: fields.map(attribute),

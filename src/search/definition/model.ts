@@ -73,6 +73,8 @@ export interface IndexDefinition {
   /** The hash fields or JSON paths that override `defaultScore` and `language` for a document. */
   readonly scoreField: string | undefined;
   readonly languageField: string | undefined;
+  /** The hash field or JSON path whose value WITHPAYLOADS returns. */
+  readonly payloadField: string | undefined;
   readonly skipsInitialScan: boolean;
   /** Selects the stemmer, but not the stop words. */
   readonly language: Language;
@@ -94,4 +96,5 @@ export const isExtended = ({ language, fields }: IndexDefinition): boolean =>
 export const needsRelease5 = (definition: IndexDefinition): boolean =>
   definition.aliases.length + definition.synonyms.size > 0 ||
   definition.skipsInitialScan ||
-  (definition.filter ?? definition.scoreField ?? definition.languageField) !== undefined;
+  (definition.filter ?? definition.scoreField ?? definition.languageField ?? definition.payloadField) !==
+    undefined;

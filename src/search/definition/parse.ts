@@ -17,7 +17,7 @@ import { mergeSynonyms } from "./synonyms.ts";
 import { definitionWords } from "./words.ts";
 
 /** Ignoring one of these options would change the results of a search. */
-const UNSUPPORTED_OPTIONS = ["PAYLOAD_FIELD", "NOOFFSETS", "NOFIELDS", "NOFREQS", "INDEXALL"];
+const UNSUPPORTED_OPTIONS = ["NOOFFSETS", "NOFIELDS", "NOFREQS", "INDEXALL"];
 
 /** @param words the arguments of FT.CREATE, starting with the name of the index */
 export function parseDefinition(words: readonly string[]): IndexDefinition {
@@ -49,6 +49,7 @@ function parseOptions(cursor: Cursor): Omit<IndexDefinition, "name" | "fields"> 
   let stopWords: string[] | undefined;
   let idleSeconds = -1;
   let filter: string | undefined, scoreField: string | undefined, languageField: string | undefined;
+  let payloadField: string | undefined;
   let aliases = new Set<string>();
   const synonyms: [id: string, words: string[]][] = [];
   const flags = new Set<string>();
@@ -65,6 +66,7 @@ function parseOptions(cursor: Cursor): Omit<IndexDefinition, "name" | "fields"> 
     else if (cursor.accept("FILTER")) filter = cursor.word("FILTER");
     else if (cursor.accept("SCORE_FIELD")) scoreField = cursor.word("SCORE_FIELD");
     else if (cursor.accept("LANGUAGE_FIELD")) languageField = cursor.word("LANGUAGE_FIELD");
+    else if (cursor.accept("PAYLOAD_FIELD")) payloadField = cursor.word("PAYLOAD_FIELD");
     else if (cursor.accept("ALIASES")) aliases = new Set(cursor.list("ALIASES"));
     else if (cursor.accept("SYNONYMS")) synonyms.push([cursor.word("SYNONYMS"), cursor.list("SYNONYMS")]);
     else break;
@@ -83,6 +85,7 @@ function parseOptions(cursor: Cursor): Omit<IndexDefinition, "name" | "fields"> 
     defaultScore: parseScore(score),
     scoreField,
     languageField,
+    payloadField,
     skipsInitialScan,
     language: parseLanguage(language),
     hints: STORAGE_HINTS.filter((hint) => flags.has(hint)),

@@ -25,11 +25,12 @@ export const aliasesIn = ([first, count, ...rest]: readonly string[]): string[] 
 export function creationWords(definition: IndexDefinition): string[] {
   const { name, keyType, prefixes, defaultScore, language, hints, stopWords, idleSeconds, fields } =
     definition;
-  const { filter, languageField, scoreField, skipsInitialScan } = definition;
+  const { filter, languageField, scoreField, payloadField, skipsInitialScan } = definition;
   const words = [name, "ON", keyType, "PREFIX", ...counted(prefixes), ...hints];
   if (filter !== undefined) words.push("FILTER", filter);
   if (languageField !== undefined) words.push("LANGUAGE_FIELD", languageField);
   if (scoreField !== undefined) words.push("SCORE_FIELD", scoreField);
+  if (payloadField !== undefined) words.push("PAYLOAD_FIELD", payloadField);
   if (skipsInitialScan) words.push("SKIPINITIALSCAN");
   if (defaultScore !== 1) words.push("SCORE", String(defaultScore));
   if (language !== "english") words.push("LANGUAGE", language);

@@ -16,8 +16,11 @@ export const KEY_NAME = "__key";
 export class ContentBuilder {
   readonly #fields: readonly Field[];
   readonly #fieldsByName: ReadonlyMap<string, Field>;
+  /** A hash is returned without this field, unless RETURN names it. */
+  readonly #payloadField: string | undefined;
 
-  constructor({ fields }: IndexDefinition) {
+  constructor({ fields, payloadField }: IndexDefinition) {
+    this.#payloadField = payloadField;
     this.#fields = fields;
     this.#fieldsByName = new Map(fields.map((field) => [field.name, field]));
   }
@@ -27,7 +30,7 @@ export class ContentBuilder {
     const hasOwnValues = request.distanceName !== undefined || request.order.by === "field";
     if (request.content === "all" && source.type === "HASH" && !hasOwnValues) {
       const pairs: [string, string][] = [];
-      source.forEach((name, value) => pairs.push([name, value]));
+      source.forEach((name, value) => name !== this.#payloadField && pairs.push([name, value]));
       return pairs;
     }
     const values =
@@ -47,7 +50,10 @@ export class ContentBuilder {
       values.set(field.name, field.isSortable ? sortText(field, value ?? undefined) : value);
     }
     if (source.type === "JSON") values.set("$", source.text(source.match("$")[0]!));
-    else source.forEach((name, value) => name !== distanceName && values.set(name, value));
+    else
+      source.forEach(
+        (name, value) => name !== distanceName && name !== this.#payloadField && values.set(name, value),
+      );
     return values;
   }
 

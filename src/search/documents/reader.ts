@@ -19,7 +19,7 @@ import type { SearchRequest } from "../query/request.ts";
 import type { Content } from "../results/model.ts";
 import { DocumentBuilder } from "./builder.ts";
 import { ContentBuilder, fieldValue } from "./content.ts";
-import { DocumentRules } from "./rules.ts";
+import { DocumentRules, textAt } from "./rules.ts";
 
 /** `recheckAtMs` is the expiry time after which the result may change without a write, or 0. */
 export type ReadResult =
@@ -123,6 +123,13 @@ export class DocumentReader {
       return highlighter?.apply(content, source, this.rules.languageOf(source)) ?? content;
     };
     return this.#with(key, contentBudget(onWork), build) ?? [];
+  }
+
+  /** Throws a ReplyError. */
+  payload(key: string, onWork: OnWork): string | undefined {
+    const { payloadField } = this.#definition;
+    if (payloadField === undefined) return undefined;
+    return this.#with(key, contentBudget(onWork), (source) => textAt(source, payloadField));
   }
 
   #with<T>(key: string, budget: ReadBudget, use: (source: Source) => T): T | undefined {

@@ -65,21 +65,23 @@ export class DocumentRules {
 
   languageOf(source: Source): Language {
     const { language, languageField } = this.#definition;
-    return languageField === undefined ? language : (findLanguage(textAt(source, languageField)) ?? language);
+    return languageField === undefined
+      ? language
+      : (findLanguage(textAt(source, languageField) ?? "") ?? language);
   }
 
   /** The engine stores a score in 32 bits, and needs one that is not negative. */
   scoreOf(source: Source): number {
     const { defaultScore, scoreField } = this.#definition;
-    const score = scoreField === undefined ? NaN : parseNumeric(textAt(source, scoreField));
+    const score = scoreField === undefined ? NaN : parseNumeric(textAt(source, scoreField) ?? "");
     return score >= 0 && Math.fround(score) < Infinity ? Math.abs(score) : defaultScore;
   }
 }
 
-/** Returns "" if the value is missing, or is neither a string nor a number. */
-function textAt(source: Source, identifier: string): string {
-  if (source.type === "HASH") return source.get(identifier) ?? "";
+/** Returns undefined if the value is missing, or is neither a string nor a number. */
+export function textAt(source: Source, identifier: string): string | undefined {
+  if (source.type === "HASH") return source.get(identifier);
   const [cell] = source.match(identifier, 1);
   const type = cell === undefined ? undefined : source.typeOf(cell);
-  return type === "string" ? source.string(cell!) : type === "number" ? source.text(cell!) : "";
+  return type === "string" ? source.string(cell!) : type === "number" ? source.text(cell!) : undefined;
 }

@@ -24,6 +24,8 @@ export interface SearchOptions extends MarkupClauses {
   readonly circles: { name: string; center: Point; radius: number; unit: string }[];
   slop?: number;
   scorer?: Scorer;
+  /** Of the scorers, only HAMMING would read it. */
+  payload?: string;
   timeoutMs?: number;
   /** Selects the stemmer for the words of the query. Default: the language of the index. */
   language?: Language;
@@ -34,6 +36,8 @@ export interface SearchOptions extends MarkupClauses {
 const FLAGS = [
   "NOCONTENT",
   "WITHSCORES",
+  "WITHPAYLOADS",
+  "WITHSORTKEYS",
   "VERBATIM",
   "NOSTOPWORDS",
   "INORDER",
@@ -41,17 +45,7 @@ const FLAGS = [
   "WITHOUTCOUNT",
 ] as const;
 
-const UNSUPPORTED = [
-  "ADDSCORES",
-  "BM25STD_TANH_FACTOR",
-  "EXPANDER",
-  "EXPLAINSCORE",
-  "FORMAT",
-  "PAYLOAD",
-  "WITHCURSOR",
-  "WITHPAYLOADS",
-  "WITHSORTKEYS",
-];
+const UNSUPPORTED = ["ADDSCORES", "BM25STD_TANH_FACTOR", "EXPANDER", "EXPLAINSCORE", "FORMAT", "WITHCURSOR"];
 
 const READERS: Readonly<Record<string, (cursor: Cursor, options: SearchOptions) => void>> = {
   LIMIT: readLimit,
@@ -69,6 +63,7 @@ const READERS: Readonly<Record<string, (cursor: Cursor, options: SearchOptions) 
   SLOP: (cursor, options) => void (options.slop = slopOf(cursor.integer("SLOP", -1))),
   LANGUAGE: readLanguage,
   SCORER: readScorer,
+  PAYLOAD: (cursor, options) => void (options.payload = cursor.word("PAYLOAD")),
 };
 const READER_NAMES = Object.keys(READERS);
 

@@ -19,6 +19,8 @@ import { parseQuery } from "./syntax/parser.ts";
 export function parseSearch(definition: IndexDefinition, words: readonly string[]): SearchRequest {
   const options = parseOptions(words);
   const { dialect, offset, limit, returned, flags, timeoutMs } = options;
+  if (options.scorer === "HAMMING" && options.payload !== undefined && definition.payloadField !== undefined)
+    throw unsupported("SCORER HAMMING with payloads");
   const bindings = new Bindings(definition, options, words[0]!);
   const tree = parseQuery(words[0]!, dialect, bindings.isStopWord);
 
@@ -45,6 +47,8 @@ export function parseSearch(definition: IndexDefinition, words: readonly string[
     markup: resolveMarkup(definition, options),
     distanceName,
     showsScores,
+    showsPayloads: flags.has("WITHPAYLOADS"),
+    showsSortKeys: flags.has("WITHSORTKEYS"),
     timeoutMs,
   };
 }

@@ -18,8 +18,10 @@ export interface SearchRequest extends Query {
   readonly markup?: Markup | undefined;
   /** The name under which the reply has the distance of a vector query. */
   readonly distanceName: string | undefined;
-  /** WITHSCORES. */
+  /** WITHSCORES, WITHPAYLOADS and WITHSORTKEYS. */
   readonly showsScores: boolean;
+  readonly showsPayloads: boolean;
+  readonly showsSortKeys: boolean;
   /** TIMEOUT. */
   readonly timeoutMs: number | undefined;
 }

@@ -7,6 +7,8 @@ export type Content = readonly (readonly [label: string, value: string | null])[
 export interface Row extends Hit {
   /** The fields for the reply. Empty if the request asks for none. */
   readonly content: Content;
+  /** Defined if the request asks for payloads, and the document has one. */
+  readonly payload?: string | undefined;
 }
 
 export interface Results {

@@ -1,42 +1,45 @@
 // Writes the reply of FT.SEARCH. RESP2 has a flat array that starts with the total, and RESP3 has a map.
+import type { Order } from "../../engine/search/model.ts";
 import type { Reply } from "../../resp/reply.ts";
 import type { SearchRequest } from "../query/request.ts";
-import type { Content, Results } from "./model.ts";
+import type { Content, Results, Row } from "./model.ts";
 
-type Shape = Pick<SearchRequest, "content" | "showsScores">;
+/** An element of each result: its name in RESP3, and the function that writes its value. */
+type Part = readonly [name: string, write: (reply: Reply, row: Row, request: SearchRequest) => void];
 
-export function writeResults(reply: Reply, request: Shape, results: Results): void {
-  if (reply.protocol === 3) writeMap(reply, request, results);
-  else writeArray(reply, request, results);
-}
+const ID: Part = ["id", (reply, { key }) => reply.bulkLatin1(key)];
+const SCORE: Part = ["score", (reply, { score }) => reply.double(String(score))];
+const PAYLOAD: Part = ["payload", (reply, { payload }) => writeText(reply, payload)];
+const SORT_KEY: Part = ["sortkey", (reply, row, { order }) => writeText(reply, sortKeyOf(row, order))];
+const CONTENT: Part = ["extra_attributes", (reply, { content }) => writeContent(reply, content)];
 
-function writeArray(reply: Reply, { content, showsScores }: Shape, { total, rows }: Results): void {
-  const hasContent = content !== "none";
-  reply.array(1 + rows.length * (1 + Number(showsScores) + Number(hasContent)));
+export function writeResults(reply: Reply, request: SearchRequest, { total, rows }: Results): void {
+  const parts = [ID];
+  if (request.showsScores) parts.push(SCORE);
+  if (request.showsPayloads) parts.push(PAYLOAD);
+  if (request.showsSortKeys) parts.push(SORT_KEY);
+  if (request.content !== "none") parts.push(CONTENT);
+  if (reply.protocol === 3)
+    return writeResultMap(reply, total, rows, (row) => {
+      reply.map(parts.length + 1);
+      for (const [name, write] of parts) {
+        reply.simple(name);
+        write(reply, row, request);
+      }
+    });
+  reply.array(1 + rows.length * parts.length);
   reply.integer(total);
-  for (const row of rows) {
-    reply.bulkLatin1(row.key);
-    if (showsScores) reply.double(String(row.score));
-    if (hasContent) writeContent(reply, row.content);
-  }
+  for (const row of rows) for (const [, write] of parts) write(reply, row, request);
 }
 
-function writeMap(reply: Reply, { content, showsScores }: Shape, { total, rows }: Results): void {
-  const hasContent = content !== "none";
-  writeResultMap(reply, total, rows, (row) => {
-    reply.map(2 + Number(showsScores) + Number(hasContent));
-    reply.simple("id");
-    reply.bulkLatin1(row.key);
-    if (showsScores) {
-      reply.simple("score");
-      reply.double(String(row.score));
-    }
-    if (hasContent) {
-      reply.simple("extra_attributes");
-      writeContent(reply, row.content);
-    }
-  });
+/** The first character is the type: `#` for a number, and `$` for a text. */
+function sortKeyOf({ distance, sortValue }: Row, order: Order): string | undefined {
+  const value = order.by === "distance" ? distance : sortValue;
+  return value === undefined ? undefined : `${typeof value === "number" ? "#" : "$"}${value}`;
 }
+
+const writeText = (reply: Reply, text: string | null | undefined): void =>
+  typeof text === "string" ? reply.bulkLatin1(text) : reply.null();
 
 /**
  * Writes the RESP3 reply that FT.SEARCH and FT.AGGREGATE share.
@@ -70,8 +73,7 @@ function writeContent(reply: Reply, content: Content): void {
   reply.map(content.length);
   for (const [label, value] of content) {
     reply.bulkLatin1(label);
-    if (value === null) reply.null();
-    else reply.bulkLatin1(value);
+    writeText(reply, value);
   }
 }
 

@@ -35,9 +35,17 @@ export function runQuery(
   const highlighter = request.markup && new Highlighter(index.definition, request, request.markup, budget);
   const rows = hits.map((hit): Row => {
     const content = index.reader.content(hit.key, request, hit, budget.onWork, highlighter);
-    budget.keep(BYTES_PER_HIT + hit.key.length);
+    const payload = request.showsPayloads ? index.reader.payload(hit.key, budget.onWork) : undefined;
+    budget.keep(BYTES_PER_HIT + hit.key.length + (payload?.length ?? 0));
     for (const [label, value] of content) budget.keep(BYTES_PER_FIELD + label.length + (value?.length ?? 0));
-    return { key: hit.key, score: hit.score, distance: hit.distance, sortValue: hit.sortValue, content };
+    return {
+      key: hit.key,
+      score: hit.score,
+      distance: hit.distance,
+      sortValue: hit.sortValue,
+      content,
+      payload,
+    };
   });
   return { total, rows };
 }

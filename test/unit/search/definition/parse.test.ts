@@ -64,7 +64,7 @@ test.each([
   ["SCHEMA a TAG SEPARATOR", "SEPARATOR requires an argument"],
   ["SCHEMA a VECTOR FLAT 4 DIM 2", "Expected 4 parameters but got 2"],
   ["SCHEMA a VECTOR FLAT 2 M 2", "Bad arguments for algorithm FLAT: M"],
-  ["PAYLOAD_FIELD f SCHEMA a NUMERIC", "does not support PAYLOAD_FIELD"],
+  ["INDEXALL ENABLE SCHEMA a NUMERIC", "does not support INDEXALL"],
   ["LANGUAGE chinese SCHEMA a TEXT", "does not support LANGUAGE chinese"],
   ["skipinitialscan TEMPORARY 9 SCHEMA a TEXT", "does not support SKIPINITIALSCAN with TEMPORARY"],
   ["SCHEMA a GEOSHAPE", "does not support GEOSHAPE"],

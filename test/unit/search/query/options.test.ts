@@ -15,6 +15,8 @@ describe("options", () => {
       content: "all",
       distanceName: undefined,
       showsScores: false,
+      showsPayloads: false,
+      showsSortKeys: false,
       timeoutMs: undefined,
     });
   });

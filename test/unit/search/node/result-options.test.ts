@@ -1,0 +1,33 @@
+// The options of FT.SEARCH that add to each result, or change its form.
+import { describe, expect, test } from "bun:test";
+import { fileScope } from "../../../support/cleanup.ts";
+import { searchNode } from "../../../support/search/bare-node.ts";
+
+const scope = fileScope();
+
+describe("payloads and sort keys", () => {
+  function node() {
+    const server = searchNode(scope);
+    server.must("FT.CREATE i PAYLOAD_FIELD p SCHEMA t TEXT SORTABLE n NUMERIC g TAG");
+    server.must("HSET a t Tea n 1.5 g X p secret");
+    server.must("HSET b t cup");
+    return server;
+  }
+
+  test.each([
+    ["WITHPAYLOADS NOCONTENT", [2, "a", "secret", "b", null]],
+    ["INKEYS 1 a", [1, "a", ["t", "Tea", "n", "1.5", "g", "X"]]],
+    ["INKEYS 1 a SORTBY n", [1, "a", ["n", "1.5", "t", "Tea", "g", "X"]]],
+    ["INKEYS 1 a RETURN 1 p PAYLOAD x", [1, "a", ["p", "secret"]]],
+    ["WITHSORTKEYS NOCONTENT", [2, "a", null, "b", null]],
+    ["WITHSORTKEYS NOCONTENT SORTBY t", [2, "b", "$cup", "a", "$tea"]],
+    ["WITHSORTKEYS NOCONTENT SORTBY g", [2, "a", "$X", "b", null]],
+    [
+      "WITHSORTKEYS WITHPAYLOADS WITHSCORES SCORER DOCSCORE SORTBY n RETURN 1 g",
+      [2, "a", "1", "secret", "#1.5", ["g", "X"], "b", "1", null, null, []],
+    ],
+  ])("%s", (options, reply) => expect(node().must(`FT.SEARCH i * ${options}`)).toEqual(reply));
+
+  test("HAMMING is refused if it would have to compare payloads", () =>
+    expect(node().ask("FT.SEARCH i * SCORER HAMMING PAYLOAD secret")).toContain("HAMMING with payloads"));
+});
