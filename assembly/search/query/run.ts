@@ -36,7 +36,7 @@ export class Request {
   scorer: u32;
   totalLength: f64;
   statisticsAt: u32;
-  readonly padding: u32;
+  ignoresFrequencies: u32;
 
   /** True if some documents may not be permitted. */
   @inline isRestricted(): bool {

@@ -38,6 +38,11 @@ export function usesStatistics(run: Run): bool {
   return run.request.scorer < <u32>SCORER_DISMAX;
 }
 
+/** @param data a term's data in the record */
+export function frequencyOf(run: Run, record: DocumentRecord, data: usize): f64 {
+  return run.request.ignoresFrequencies ? 1 : record.frequency(data);
+}
+
 export function termScore(run: Run, weight: f64, frequency: f64, length: u32): f64 {
   if (isOkapi(run)) {
     const lengthPart = length == 0 ? 0 : <f64>(B * <f32>length) / run.averageLength;
@@ -82,6 +87,7 @@ export function documentScore(run: Run, sum: f64, document: Document): f64 {
 function highestFrequency(run: Run, record: DocumentRecord): f64 {
   run.spend(record.terms >> 3);
   let highest: f64 = 1;
-  for (let i: u32 = 0; i < record.terms; i++) highest = max(highest, record.frequency(record.entry(i).data));
+  for (let i: u32 = 0; i < record.terms; i++)
+    highest = max(highest, frequencyOf(run, record, record.entry(i).data));
   return highest;
 }

@@ -23,7 +23,7 @@ import { Node, Pattern } from "./filter";
 import { matchesPattern } from "./patterns";
 import { countPermitted } from "./permissions";
 import { Run } from "./run";
-import { NO_MATCH, inverseFrequency, termScore, usesStatistics } from "./scorers";
+import { NO_MATCH, frequencyOf, inverseFrequency, termScore, usesStatistics } from "./scorers";
 
 @unmanaged
 export class Term {
@@ -159,7 +159,7 @@ export function scoreTerms(run: Run, node: Node, document: Document, isScoring: 
       if (!isScoring) return 0;
       const term = termOf(node, at);
       const share = shareAt(shares++);
-      share.score = termScore(run, weightOf(run, term), record.frequency(data), document.length);
+      share.score = termScore(run, weightOf(run, term), frequencyOf(run, record, data), document.length);
       share.place = term.place;
       share.pattern = term.pattern;
     }

@@ -152,7 +152,7 @@ export const searchFamily = family("search", [
     syntax:
       "index [ON type(HASH | JSON)] [prefixes(PREFIX count:integer prefix...)] [FILTER filter] " +
       "[LANGUAGE language] [LANGUAGE_FIELD language_field] [SCORE score:double] [SCORE_FIELD score_field] " +
-      "[PAYLOAD_FIELD payload_field] [SKIPINITIALSCAN] " +
+      "[PAYLOAD_FIELD payload_field] [SKIPINITIALSCAN] [NOOFFSETS] [NOHL] [NOFIELDS] [NOFREQS] " +
       "[stopwords(STOPWORDS count:integer word...)] [TEMPORARY seconds:integer] SCHEMA field...",
     equivalents: ["hset", "del"],
     coversCluster: true,

@@ -230,6 +230,8 @@ export interface Query {
   readonly needsScores: boolean;
   /** Default: BM25STD. */
   readonly scorer?: Scorer | undefined;
+  /** True if a term scores as if it occurred once, with the weight 1. */
+  readonly ignoresFrequencies?: boolean;
   /** Default: those of the permitted documents in this index. */
   readonly statistics?: Statistics | undefined;
 }

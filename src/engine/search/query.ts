@@ -71,7 +71,8 @@ export function encodeQuery(
   input.u32(permitted.documents);
   input.u32(SCORERS[query.scorer ?? "BM25STD"]);
   input.f64(permitted.length);
-  const statisticsAt = input.skip(8);
+  const statisticsAt = input.skip(4);
+  input.u32(Number(query.ignoresFrequencies === true));
   input.setU32(offsets, nearest === undefined ? 0 : input.length);
   if (nearest !== undefined) input.vector(nearest.vector, dimensionsOf(layouts[nearest.field]));
   input.setU32(offsets + 4, slots === undefined ? 0 : input.length);

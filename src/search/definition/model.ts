@@ -52,7 +52,7 @@ export interface VectorField extends CommonField, VectorLayout {
 
 export type Field = TextField | TagField | ScalarField | VectorField;
 
-export const STORAGE_HINTS = ["NOHL", "MAXTEXTFIELDS"] as const;
+export const STORAGE_HINTS = ["NOFREQS", "NOOFFSETS", "NOHL", "NOFIELDS", "MAXTEXTFIELDS"] as const;
 
 export type StorageHint = (typeof STORAGE_HINTS)[number];
 
@@ -96,5 +96,6 @@ export const isExtended = ({ language, fields }: IndexDefinition): boolean =>
 export const needsRelease5 = (definition: IndexDefinition): boolean =>
   definition.aliases.length + definition.synonyms.size > 0 ||
   definition.skipsInitialScan ||
+  definition.hints.some((hint) => hint !== "NOHL" && hint !== "MAXTEXTFIELDS") ||
   (definition.filter ?? definition.scoreField ?? definition.languageField ?? definition.payloadField) !==
     undefined;

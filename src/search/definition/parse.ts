@@ -16,9 +16,6 @@ import { parseSchema } from "./schema.ts";
 import { mergeSynonyms } from "./synonyms.ts";
 import { definitionWords } from "./words.ts";
 
-/** Ignoring one of these options would change the results of a search. */
-const UNSUPPORTED_OPTIONS = ["NOOFFSETS", "NOFIELDS", "NOFREQS", "INDEXALL"];
-
 /** @param words the arguments of FT.CREATE, starting with the name of the index */
 export function parseDefinition(words: readonly string[]): IndexDefinition {
   checkSize(words);
@@ -54,7 +51,7 @@ function parseOptions(cursor: Cursor): Omit<IndexDefinition, "name" | "fields"> 
   const synonyms: [id: string, words: string[]][] = [];
   const flags = new Set<string>();
   for (;;) {
-    cursor.refuse(...UNSUPPORTED_OPTIONS);
+    cursor.refuse("INDEXALL");
     const flag = cursor.accept(...STORAGE_HINTS, "ASYNC", "NOSCOREIDX", "SKIPINITIALSCAN");
     if (flag !== undefined) flags.add(flag);
     else if (cursor.accept("ON")) keyType = cursor.word("ON");
@@ -71,6 +68,7 @@ function parseOptions(cursor: Cursor): Omit<IndexDefinition, "name" | "fields"> 
     else if (cursor.accept("SYNONYMS")) synonyms.push([cursor.word("SYNONYMS"), cursor.list("SYNONYMS")]);
     else break;
   }
+  if (flags.has("NOOFFSETS")) flags.add("NOHL");
   const skipsInitialScan = flags.has("SKIPINITIALSCAN");
   // Its expiry would also delete the keys that the index has skipped.
   if (skipsInitialScan && idleSeconds !== -1) throw unsupported("SKIPINITIALSCAN with TEMPORARY");

@@ -11,6 +11,7 @@ import { Bindings } from "./resolve/bindings.ts";
 import { combine, NOTHING } from "./resolve/combine.ts";
 import { maskOf } from "./resolve/fields.ts";
 import { FilterBuilder } from "./resolve/filter.ts";
+import { checkedFields, checkPositions } from "./resolve/hints.ts";
 import { restrictionsOf, withProximity } from "./resolve/restrictions.ts";
 import { resolveKnn } from "./resolve/vectors.ts";
 import { parseQuery } from "./syntax/parser.ts";
@@ -25,11 +26,16 @@ export function parseSearch(definition: IndexDefinition, words: readonly string[
   const tree = parseQuery(words[0]!, dialect, bindings.isStopWord);
 
   const builder = new FilterBuilder(bindings);
-  const scope = { fields: defaultFields(bindings), isNamed: false, weight: 1 };
+  const scope = {
+    fields: checkedFields(definition.hints, defaultFields(bindings)),
+    isNamed: false,
+    weight: 1,
+  };
   const filter = tree.expression && builder.build(tree.expression, scope);
   // Neighbours without a filter score 0, also with restrictions.
   const isUnfiltered = tree.knn !== undefined && (filter === undefined || filter.kind === "all");
   const conditions = isUnfiltered ? [] : [withProximity(filter ?? NOTHING, options)];
+  for (const condition of conditions) checkPositions(definition.hints, condition);
   conditions.push(...restrictionsOf(bindings));
   const knn = tree.knn && resolveKnn(bindings, tree.knn, conditions.length > 0);
   const distanceName = chooseDistanceName(bindings, knn?.distanceName, builder.rangeNames);
@@ -42,6 +48,7 @@ export function parseSearch(definition: IndexDefinition, words: readonly string[
     limit,
     needsScores: showsScores,
     scorer: options.scorer,
+    ignoresFrequencies: definition.hints.includes("NOFREQS"),
     dialect,
     content: flags.has("NOCONTENT") || returned?.length === 0 ? "none" : (returned ?? "all"),
     markup: resolveMarkup(definition, options),

@@ -28,17 +28,19 @@ export function parseAggregate(definition: IndexDefinition, words: readonly stri
   }
   // redis-py names a scorer in every request. Without ADDSCORES, it has no effect.
   if (needsScores) reader.queryWords.push(...scorerWords);
-  const { filter, nearest, scorer, distanceName, dialect, timeoutMs } = parseSearch(definition, [
-    text,
-    ...reader.queryWords,
-  ]);
+  const { filter, nearest, scorer, ignoresFrequencies, distanceName, dialect, timeoutMs } = parseSearch(
+    definition,
+    [text, ...reader.queryWords],
+  );
   const shown: [string, number][] = distanceName === undefined ? [] : [[distanceName, DISTANCE]];
   if (needsScores) shown.push(["__score", SCORE]);
   const order =
     nearest === undefined ? ({ by: "none" } as const) : ({ by: "distance", isDescending: false } as const);
   return {
     ...resolvePipeline(definition, { shown, hidden: [] }, reader.clauses),
-    queries: [{ filter, nearest, order, offset: 0, limit: Infinity, needsScores, scorer }],
+    queries: [
+      { filter, nearest, order, offset: 0, limit: Infinity, needsScores, scorer, ignoresFrequencies },
+    ],
     select: nearest && ((rows) => bestRows(rows, DISTANCE, false, nearest.count)),
     cursor: cursorOptions,
     dialect,

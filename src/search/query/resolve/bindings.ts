@@ -15,6 +15,7 @@ import { type FieldTable, fieldTableOf, maskOf, type NumberedField } from "./fie
 
 export class Bindings {
   readonly options: SearchOptions;
+  readonly hints: IndexDefinition["hints"];
   readonly fields: FieldTable;
   readonly language: Language;
   readonly isStopWord: (word: string) => boolean;
@@ -24,6 +25,7 @@ export class Bindings {
 
   constructor(definition: IndexDefinition, options: SearchOptions, query: string) {
     this.options = options;
+    this.hints = definition.hints;
     this.fields = fieldTableOf(definition);
     this.language = options.language ?? definition.language;
     this.isStopWord = options.flags.has("NOSTOPWORDS") ? () => false : (word) => isStopWord(definition, word);

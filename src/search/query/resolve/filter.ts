@@ -8,6 +8,7 @@ import { type Attributes, readAttributes } from "./attributes.ts";
 import type { Bindings } from "./bindings.ts";
 import { combine } from "./combine.ts";
 import { commonFields } from "./fields.ts";
+import { checkedFields } from "./hints.ts";
 import { textFilter, type TextScope } from "./text.ts";
 import { missingFilter, valueFilter } from "./values.ts";
 import { vectorRangeFilter } from "./vectors.ts";
@@ -38,7 +39,10 @@ export class FilterBuilder {
         return child && { kind: expression.kind, child };
       }
       case "inFields": {
-        const fields = commonFields(scope.fields, bindings.textFields(expression.fields));
+        const fields = commonFields(
+          scope.fields,
+          checkedFields(bindings.hints, bindings.textFields(expression.fields)),
+        );
         return this.build(expression.child, { ...scope, fields, isNamed: true });
       }
       case "attributed":

@@ -15,6 +15,7 @@ describe("options", () => {
       content: "all",
       distanceName: undefined,
       showsScores: false,
+      ignoresFrequencies: false,
       showsPayloads: false,
       showsSortKeys: false,
       timeoutMs: undefined,

@@ -133,6 +133,11 @@ describe("RediSearch's global data", () => {
   });
 
   const changed = (change: Partial<SavedIndex>): number[] => indexesRecord(24, { ...PLAIN, ...change });
+  test("keeps NOOFFSETS, NOFIELDS and NOFREQS", () =>
+    expect(load(rdbWith(changed({ flags: 0 })))).toEqual([
+      definitionOf("i NOOFFSETS NOFIELDS NOFREQS SCHEMA n NUMERIC"),
+    ]));
+
   test("keeps a language, INDEXEMPTY and INDEXMISSING", () => {
     const record = changed({ language: 9, fields: [{ name: "t", type: "TEXT", optionBits: 0x301 }] });
     expect(load(rdbWith(record))).toEqual([
@@ -142,7 +147,6 @@ describe("RediSearch's global data", () => {
 
   test.each([
     [/search index i: .*Unknown function/, changed({ filter: "other(@n)" })],
-    [/search index i: .*NOFREQS/, changed({ flags: 0x43 })],
     [/search index i: .*LANGUAGE chinese/, changed({ language: 4 })],
     [/search index i: its LANGUAGE/, changed({ language: 99 })],
     [/search index i: its LANGUAGE/, indexesRecord(17, { ...PLAIN, language: 9 })],
