@@ -1,7 +1,7 @@
 // The reply of FT.INFO. It has every entry of RediSearch 8.0's reply in the same position, because clients read it
 // by position. An entry for something that slotmesh does not have, such as garbage collection, is 0.
 import type { Reply } from "../../resp/reply.ts";
-import type { Field, IndexDefinition } from "./model.ts";
+import { algorithmOf, type Field, type IndexDefinition, type VectorField } from "./model.ts";
 import { type FieldStats, type IndexStats, NO_FIELD_STATS } from "./stats.ts";
 import { groupsByWord } from "./synonyms.ts";
 
@@ -84,12 +84,17 @@ function options(field: Field): Entries {
   if (field.type === "TAG") return { SEPARATOR: field.separator };
   if (field.type !== "VECTOR") return {};
   return {
-    algorithm: field.algorithm,
+    algorithm: algorithmOf(field),
     data_type: field.elementType,
     dim: field.dimensions,
     distance_metric: field.metric,
-    ...(field.algorithm === "HNSW" && { M: field.m, ef_construction: field.efConstruction }),
+    ...graphOptions(field),
   };
+}
+
+function graphOptions({ algorithm, m, efConstruction, vamana }: VectorField): Entries {
+  if (vamana === undefined) return algorithm === "HNSW" ? { M: m, ef_construction: efConstruction } : {};
+  return Object.fromEntries(Object.entries(vamana).map(([name, value]) => [name.toLowerCase(), value]));
 }
 
 const sizes = (stats: IndexStats): Entries => ({

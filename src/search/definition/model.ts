@@ -48,7 +48,13 @@ export interface VectorField extends CommonField, VectorLayout {
   readonly type: "VECTOR";
   readonly elementType: ElementType;
   readonly efRuntime: number;
+  /** Defined for SVS-VAMANA, which an HNSW graph serves: the further parameters that FT.CREATE has stated. */
+  readonly vamana?: Readonly<Record<string, string | number>> | undefined;
 }
+
+/** Returns the algorithm as FT.CREATE names it. */
+export const algorithmOf = ({ algorithm, vamana }: VectorField): string =>
+  vamana === undefined ? algorithm : "SVS-VAMANA";
 
 export type Field = TextField | TagField | ScalarField | VectorField;
 
@@ -96,6 +102,7 @@ export const isExtended = ({ language, fields }: IndexDefinition): boolean =>
 export const needsRelease5 = (definition: IndexDefinition): boolean =>
   definition.aliases.length + definition.synonyms.size > 0 ||
   definition.skipsInitialScan ||
+  definition.fields.some((field) => field.type === "VECTOR" && field.vamana !== undefined) ||
   definition.hints.some((hint) => hint !== "NOHL" && hint !== "MAXTEXTFIELDS") ||
   (definition.filter ?? definition.scoreField ?? definition.languageField ?? definition.payloadField) !==
     undefined;

@@ -1,7 +1,7 @@
 // Converts a definition back to the arguments of FT.CREATE. This is the form in which a definition is stored and
 // transmitted, so that `parseDefinition` validates every definition, whatever its source.
 import { counted } from "../../rdb/indexes/stored-index.ts";
-import type { Field, IndexDefinition, VectorField } from "./model.ts";
+import { algorithmOf, type Field, type IndexDefinition, type VectorField } from "./model.ts";
 
 /**
  * Returns words, starting with the name, from which `parseDefinition` builds an equal definition. ALIASES and SYNONYMS
@@ -54,7 +54,7 @@ function fieldWords(field: Field): string[] {
   } else if (field.type === "TAG") {
     if (field.separator !== "") words.push("SEPARATOR", field.separator);
     if (field.isCaseSensitive) words.push("CASESENSITIVE");
-  } else if (field.type === "VECTOR") words.push(field.algorithm, ...counted(vectorParameters(field)));
+  } else if (field.type === "VECTOR") words.push(algorithmOf(field), ...counted(vectorParameters(field)));
   if ("hasSuffixTrie" in field && field.hasSuffixTrie) words.push("WITHSUFFIXTRIE");
   if ("indexesEmpty" in field && field.indexesEmpty) words.push("INDEXEMPTY");
   if (field.indexesMissing) words.push("INDEXMISSING");
@@ -66,6 +66,7 @@ function fieldWords(field: Field): string[] {
 
 function vectorParameters(field: VectorField): string[] {
   const common = ["TYPE", field.elementType, "DIM", field.dimensions, "DISTANCE_METRIC", field.metric];
+  if (field.vamana !== undefined) return [...common, ...Object.entries(field.vamana).flat()].map(String);
   const graph = ["M", field.m, "EF_CONSTRUCTION", field.efConstruction, "EF_RUNTIME", field.efRuntime];
   return (field.algorithm === "HNSW" ? [...common, ...graph] : common).map(String);
 }

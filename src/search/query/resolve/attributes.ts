@@ -17,7 +17,16 @@ export interface Attributes {
   readonly vectorOptions: Attribute[];
 }
 
-const VECTOR_OPTIONS = new Set(["ef_runtime", "epsilon", "hybrid_policy", "batch_size"]);
+const VECTOR_OPTIONS = new Set([
+  "ef_runtime",
+  "epsilon",
+  "hybrid_policy",
+  "batch_size",
+  "shard_k_ratio",
+  "search_window_size",
+  "search_buffer_capacity",
+  "use_search_history",
+]);
 
 export function readAttributes(
   bindings: Bindings,

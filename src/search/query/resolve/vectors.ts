@@ -18,6 +18,8 @@ type SearchKind = "knn" | "hybrid" | "range";
 /** More documents than an index can contain. Larger counts are reduced to this one. */
 const ALL_DOCUMENTS = 2 ** 30;
 
+const VAMANA_OPTIONS = ["search_window_size", "search_buffer_capacity", "use_search_history"];
+
 const queryError = (problem: string): ReplyError =>
   new ReplyError(`Error parsing vector similarity query: ${problem}`);
 
@@ -78,7 +80,7 @@ export function queryVector(field: VectorField, bytes: string): Float32Array {
   );
 }
 
-/** Validates the options, and returns EF_RUNTIME. The others are performance hints, which the engine does not need. */
+/** Validates the options, and returns EF_RUNTIME or SEARCH_WINDOW_SIZE. The engine needs none of the other hints. */
 function readOptions(
   bindings: Bindings,
   field: VectorField,
@@ -98,24 +100,37 @@ function readOptions(
     if (values.has("batch_size")) throw optionError("'batch size' is irrelevant for 'ADHOC_BF' policy");
     if (values.has("ef_runtime")) throw optionError("'EF_RUNTIME' is irrelevant for 'ADHOC_BF' policy");
   }
-  return values.has("ef_runtime") ? Number(values.get("ef_runtime")) : undefined;
+  const candidates = values.get("ef_runtime") ?? values.get("search_window_size");
+  return candidates === undefined ? undefined : Number(candidates);
 }
 
 /** Returns why the search cannot have the option, or undefined if it can. */
-function misplacement(name: string, { algorithm }: VectorField, kind: SearchKind): string | undefined {
+function misplacement(
+  name: string,
+  { algorithm, vamana }: VectorField,
+  kind: SearchKind,
+): string | undefined {
   if (name === "hybrid_policy" || name === "batch_size") {
     return kind === "hybrid" ? undefined : "hybrid query attributes were sent for a non-hybrid query";
   }
   if (name === "epsilon" && algorithm === "HNSW") {
     return kind === "range" ? undefined : "range query attributes were sent for a non-range query";
   }
-  return name === "ef_runtime" && algorithm === "HNSW" && kind !== "range" ? undefined : "Invalid option";
+  const graphOptions = vamana === undefined ? ["ef_runtime"] : VAMANA_OPTIONS;
+  const isKnown = name === "shard_k_ratio" || (algorithm === "HNSW" && graphOptions.includes(name));
+  return isKnown && kind !== "range" ? undefined : "Invalid option";
 }
 
 function valueProblem(name: string, value: string): string | undefined {
   if (name === "hybrid_policy") {
     return value === "batches" || value === "adhoc_bf" ? undefined : "invalid hybrid policy was given";
   }
-  const isValid = parseNumeric(value) > 0 && (name === "epsilon" || /^\+?\d+$/.test(value));
-  return isValid ? undefined : "Invalid value was given";
+  return isValid(name, value) ? undefined : "Invalid value was given";
+}
+
+function isValid(name: string, value: string): boolean {
+  if (name === "use_search_history") return ["on", "off", "auto"].includes(value);
+  const number = parseNumeric(value);
+  if (name === "shard_k_ratio") return number > 0 && number <= 1;
+  return number > 0 && (name === "epsilon" || /^\+?\d+$/.test(value));
 }

@@ -48,3 +48,47 @@ describe("storage options", () => {
     expect(valueIn(server.must("FT.INFO i"), "index_options")).toEqual([option]);
   });
 });
+
+describe("SVS-VAMANA", () => {
+  const SCHEMA = "SCHEMA v VECTOR SVS-VAMANA";
+  const words = (options) => {
+    const list = `TYPE FLOAT16 DIM 2 DISTANCE_METRIC L2 ${options}`.split(" ");
+    return `i ${SCHEMA} ${list.length} ${list.join(" ")}`;
+  };
+  const OPTIONS = "COMPRESSION leanvec4x8 REDUCE 1 SEARCH_WINDOW_SIZE 40";
+
+  test("is stored with its parameters, and kept from 0.4.0", () => {
+    const definition = parseDefinition(words(OPTIONS).split(" "));
+    expect(definition.fields).toMatchObject([{ algorithm: "HNSW", efRuntime: 40 }]);
+    expect(validated(definition)).toEqual(definition);
+    expect(needsRelease5(definition)).toBe(true);
+  });
+
+  test("finds neighbours, and accepts its hints", () => {
+    const server = searchNode(scope);
+    server.must(`FT.CREATE ${words(OPTIONS)}; HSET a v AAAA; HSET b v BBBB; HSET c v CCCC`);
+    expect(valueIn(server.must("FT.INFO i"), "attributes")[0].join(" ")).toMatch(
+      /algorithm SVS-VAMANA .* compression LeanVec4x8 reduce 1 search_window_size 40$/,
+    );
+    const search = (hints) =>
+      server.ask(`FT.SEARCH i '*=>[KNN 2 @v $q]=>{${hints}}' PARAMS 2 q CCCC NOCONTENT DIALECT 2`);
+    expect(search("$SHARD_K_RATIO: 0.1; $SEARCH_WINDOW_SIZE: 5; $USE_SEARCH_HISTORY: ON")).toEqual([
+      2,
+      "c",
+      "b",
+    ]);
+    expect(search("$SHARD_K_RATIO: 1.1")).toContain("Invalid value");
+    expect(search("$EF_RUNTIME: 5")).toContain("Invalid option");
+  });
+
+  test.each([
+    ["TYPE INT8", "FLOAT32 or FLOAT16"],
+    ["M 4", "Bad arguments for algorithm SVS-VAMANA: M"],
+    ["COMPRESSION zip", "Unknown argument"],
+    ["TRAINING_THRESHOLD 2048", "needs a COMPRESSION"],
+    ["COMPRESSION LVQ8 REDUCE 1", "needs a LeanVec"],
+    ["COMPRESSION LeanVec8x8 REDUCE 2", "less than DIM"],
+  ])("refuses %s", (options, error) =>
+    expect(() => parseDefinition(words(options).split(" "))).toThrow(error),
+  );
+});
