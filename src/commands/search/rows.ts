@@ -249,7 +249,8 @@ export const searchFamily = family("search", [
     complexity: "O(N) for N documents that match the most selective part of the query.",
     summary: "Finds documents by text, tags, numbers, location or vector similarity.",
     syntax:
-      "index query [NOCONTENT] [VERBATIM] [WITHSCORES] [WITHPAYLOADS] [WITHSORTKEYS] [return(RETURN count:integer field...)] " +
+      "index query [NOCONTENT] [VERBATIM] [WITHSCORES] [EXPLAINSCORE] [WITHPAYLOADS] [WITHSORTKEYS] " +
+      "[return(RETURN count:integer field...)] " +
       "[summary(SUMMARIZE [fields(FIELDS count:integer field...)] [FRAGS frags:integer] [LEN len:integer] " +
       "[SEPARATOR separator])] [highlight(HIGHLIGHT [fields(FIELDS count:integer field...)] [tags(TAGS open close)])] " +
       "[sort(SORTBY sortby [order(ASC | DESC)])] [page(LIMIT offset:integer num:integer)] " +

@@ -1,6 +1,7 @@
 // FT.AGGREGATE or FT.HYBRID after parsing. Queries yield a row for each document, and steps transform the rows.
 import type { Scan } from "../../engine/search/model.ts";
 import type { Budget } from "../results/budget.ts";
+import type { ExplainedScore } from "../results/model.ts";
 import type { Expression } from "./expressions/meter.ts";
 import type { Cell, Row, SortKey, Value } from "./values.ts";
 
@@ -96,6 +97,8 @@ export interface Aggregation extends Pipeline {
    * input of the first step.
    */
   readonly select: ((rows: readonly Row[]) => Row[]) | undefined;
+  /** EXPLAINSCORE of FT.HYBRID. It accepts the rows that descend from the result of `select`. */
+  readonly explain?: ((row: Row) => ExplainedScore) | undefined;
   readonly cursor: CursorOptions | undefined;
   readonly dialect: number;
   readonly timeoutMs: number | undefined;

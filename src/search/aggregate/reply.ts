@@ -1,6 +1,7 @@
 // Writes the replies of FT.AGGREGATE, FT.CURSOR READ and FT.HYBRID.
 import type { Reply } from "../../resp/reply.ts";
-import { writeResultMap } from "../results/reply.ts";
+import type { ExplainedScore } from "../results/model.ts";
+import { writeExplainedScore, writeResultMap } from "../results/reply.ts";
 import type { CursorRequest } from "./plan/cursor.ts";
 import type { Pipeline } from "./model.ts";
 import type { Table } from "./run/execution.ts";
@@ -31,10 +32,15 @@ function writeValue(reply: Reply, value: Cell): void {
   for (const item of value) writeValue(reply, item);
 }
 
-function writeRow(reply: Reply, named: Row): void {
+function writeRow(reply: Reply, named: Row, explained?: ExplainedScore): void {
   const pairs = named.length >> 1;
-  reply.map(pairs);
+  // A property of the same name takes the place of the explanation.
+  const isExplained = explained !== undefined && !named.some((cell, i) => i % 2 === 0 && cell === "score");
+  reply.map(pairs + Number(isExplained));
   for (let i = 0; i < 2 * pairs; i++) writeValue(reply, named[i]);
+  if (!isExplained) return;
+  reply.bulkLatin1("score");
+  writeExplainedScore(reply, explained);
 }
 
 /** In all functions, the rows are those of `namedRow`. */
@@ -61,13 +67,18 @@ export function writeChunk(reply: Reply, chunk: Chunk): void {
 export const writeCursorReply = (reply: Reply, { action }: CursorRequest, chunk: Chunk): void =>
   action === "READ" ? writeChunk(reply, chunk) : reply.ok();
 
-export function writeHybrid(reply: Reply, { total, rows }: Table, elapsedMs: number): void {
+export function writeHybrid(
+  reply: Reply,
+  { total, rows }: Table,
+  elapsedMs: number,
+  explained?: readonly ExplainedScore[],
+): void {
   reply.map(4);
   reply.simple("total_results");
   reply.integer(total);
   reply.simple("results");
   reply.array(rows.length);
-  for (const row of rows) writeRow(reply, row);
+  for (const [i, row] of rows.entries()) writeRow(reply, row, explained?.[i]);
   reply.simple("warnings");
   reply.array(0);
   reply.simple("execution_time");

@@ -100,13 +100,19 @@ function readRow(words: WordReader): Row {
 }
 
 /** Release 0.4.0 lacks these parts of a row, so they follow the last row, and only if the request has asked for them. */
-type Extras = Pick<Row, "payload">;
+type Extras = Pick<Row, "payload" | "shares">;
 
-const hasExtras = ({ payload }: Extras): boolean => payload !== undefined;
+const hasExtras = ({ payload, shares }: Extras): boolean => (payload ?? shares) !== undefined;
 
-const extraWords = ({ payload }: Extras): string[] => [valueWord(payload)];
+const extraWords = ({ payload, shares = [] }: Extras): string[] => [
+  valueWord(payload),
+  ...listWords(shares, (share) => [share]),
+];
 
-const readExtras = (words: WordReader): Extras => ({ payload: valueOf(words.text())?.toString() });
+const readExtras = (words: WordReader): Extras => ({
+  payload: valueOf(words.text())?.toString(),
+  shares: words.list(() => words.text()),
+});
 
 export const RESULTS: Codec<Results> = {
   write: ({ total, rows }) => [

@@ -36,6 +36,7 @@ export interface SearchOptions extends MarkupClauses {
 const FLAGS = [
   "NOCONTENT",
   "WITHSCORES",
+  "EXPLAINSCORE",
   "WITHPAYLOADS",
   "WITHSORTKEYS",
   "VERBATIM",

@@ -40,6 +40,7 @@ export function parseSearch(definition: IndexDefinition, words: readonly string[
   const knn = tree.knn && resolveKnn(bindings, tree.knn, conditions.length > 0);
   const distanceName = chooseDistanceName(bindings, knn?.distanceName, builder.rangeNames);
   const showsScores = flags.has("WITHSCORES");
+  if (flags.has("EXPLAINSCORE") && !showsScores) throw new ReplyError("ERR EXPLAINSCORE needs WITHSCORES");
   return {
     filter: conditions.length === 0 ? { kind: "all" } : combine("and", conditions),
     nearest: knn?.nearest,
@@ -54,6 +55,7 @@ export function parseSearch(definition: IndexDefinition, words: readonly string[
     markup: resolveMarkup(definition, options),
     distanceName,
     showsScores,
+    explainsScores: flags.has("EXPLAINSCORE"),
     showsPayloads: flags.has("WITHPAYLOADS"),
     showsSortKeys: flags.has("WITHSORTKEYS"),
     timeoutMs,

@@ -18,8 +18,9 @@ export interface SearchRequest extends Query {
   readonly markup?: Markup | undefined;
   /** The name under which the reply has the distance of a vector query. */
   readonly distanceName: string | undefined;
-  /** WITHSCORES, WITHPAYLOADS and WITHSORTKEYS. */
+  /** WITHSCORES, EXPLAINSCORE, WITHPAYLOADS and WITHSORTKEYS. */
   readonly showsScores: boolean;
+  readonly explainsScores: boolean;
   readonly showsPayloads: boolean;
   readonly showsSortKeys: boolean;
   /** TIMEOUT. */

@@ -9,6 +9,15 @@ export interface Row extends Hit {
   readonly content: Content;
   /** Defined if the request asks for payloads, and the document has one. */
   readonly payload?: string | undefined;
+  /** EXPLAINSCORE: a line for each condition that adds to the score. */
+  readonly shares?: readonly string[] | undefined;
+}
+
+/** A score, and how it comes about. */
+export interface ExplainedScore {
+  readonly score: number;
+  readonly method: string;
+  readonly shares: readonly string[];
 }
 
 export interface Results {

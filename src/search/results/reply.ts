@@ -2,20 +2,25 @@
 import type { Order } from "../../engine/search/model.ts";
 import type { Reply } from "../../resp/reply.ts";
 import type { SearchRequest } from "../query/request.ts";
-import type { Content, Results, Row } from "./model.ts";
+import type { Content, ExplainedScore, Results, Row } from "./model.ts";
 
 /** An element of each result: its name in RESP3, and the function that writes its value. */
 type Part = readonly [name: string, write: (reply: Reply, row: Row, request: SearchRequest) => void];
 
 const ID: Part = ["id", (reply, { key }) => reply.bulkLatin1(key)];
 const SCORE: Part = ["score", (reply, { score }) => reply.double(String(score))];
+const EXPLAINED_SCORE: Part = [
+  "score",
+  (reply, { score, shares = [] }, { scorer = "BM25STD" }) =>
+    writeExplainedScore(reply, { score, method: scorer, shares }),
+];
 const PAYLOAD: Part = ["payload", (reply, { payload }) => writeText(reply, payload)];
 const SORT_KEY: Part = ["sortkey", (reply, row, { order }) => writeText(reply, sortKeyOf(row, order))];
 const CONTENT: Part = ["extra_attributes", (reply, { content }) => writeContent(reply, content)];
 
 export function writeResults(reply: Reply, request: SearchRequest, { total, rows }: Results): void {
   const parts = [ID];
-  if (request.showsScores) parts.push(SCORE);
+  if (request.showsScores) parts.push(request.explainsScores ? EXPLAINED_SCORE : SCORE);
   if (request.showsPayloads) parts.push(PAYLOAD);
   if (request.showsSortKeys) parts.push(SORT_KEY);
   if (request.content !== "none") parts.push(CONTENT);
@@ -30,6 +35,16 @@ export function writeResults(reply: Reply, request: SearchRequest, { total, rows
   reply.array(1 + rows.length * parts.length);
   reply.integer(total);
   for (const row of rows) for (const [, write] of parts) write(reply, row, request);
+}
+
+/** Writes `[score, [summary, [share, ...]]]`. */
+export function writeExplainedScore(reply: Reply, { score, method, shares }: ExplainedScore): void {
+  reply.array(2);
+  reply.double(String(score));
+  reply.array(2);
+  reply.bulkLatin1(`final score: ${score} (${method})`);
+  reply.array(shares.length);
+  for (const share of shares) reply.bulkLatin1(share);
 }
 
 /** The first character is the type: `#` for a number, and `$` for a text. */

@@ -21,6 +21,9 @@ import type { SearchAccess } from "./access.ts";
 import type { Cursors } from "./cursors.ts";
 import { deadline, type Indexes } from "./indexes.ts";
 
+/** An estimate. */
+const BYTES_PER_EXPLANATION = 500;
+
 export type AggregationKind = "aggregate" | "hybrid";
 
 interface AggregationRequest {
@@ -135,7 +138,9 @@ export class Aggregations {
       return named;
     });
     const table = { total: merged.total, rows };
-    if (kind === "hybrid") return writeHybrid(reply, table, monotonicMs() - startedAtMs);
+    if (plan.explain !== undefined) budget.keep(rows.length * BYTES_PER_EXPLANATION);
+    const explained = plan.explain && merged.rows.map(plan.explain);
+    if (kind === "hybrid") return writeHybrid(reply, table, monotonicMs() - startedAtMs, explained);
     if (plan.cursor === undefined) return writeTable(reply, table);
     const owner = { user, database, definition, keyPatterns: visibility.keyPatterns };
     writeChunk(reply, this.parts.cursors.open(owner, table, plan.cursor));

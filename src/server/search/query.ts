@@ -1,6 +1,6 @@
 // Runs a search on an index that is ready, and loads the content of the results. One time limit covers all of it.
 import type { EngineIndex } from "../../engine/search/index.ts";
-import type { Hit, Hits, Visibility } from "../../engine/search/model.ts";
+import type { Hit, Hits, Query, Visibility } from "../../engine/search/model.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import type { IndexDefinition } from "../../search/definition/model.ts";
 import type { DocumentReader } from "../../search/documents/reader.ts";
@@ -9,6 +9,7 @@ import type { SearchRequest } from "../../search/query/request.ts";
 import { Budget } from "../../search/results/budget.ts";
 import type { Results, Row } from "../../search/results/model.ts";
 import { compareHits } from "../../search/results/order.ts";
+import { scoreShares } from "./score-shares.ts";
 
 /** Estimates for the objects around the text. */
 const BYTES_PER_HIT = 200;
@@ -33,19 +34,17 @@ export function runQuery(
   const budget = new Budget(isOverdue);
   const { total, hits } = findHits(index, request, visibility, budget);
   const highlighter = request.markup && new Highlighter(index.definition, request, request.markup, budget);
+  const search = (query: Query): readonly Hit[] => index.entries.search(query, visibility, isOverdue).hits;
+  const shares = request.explainsScores
+    ? scoreShares(index.definition, request, hits, search, budget)
+    : undefined;
   const rows = hits.map((hit): Row => {
     const content = index.reader.content(hit.key, request, hit, budget.onWork, highlighter);
     const payload = request.showsPayloads ? index.reader.payload(hit.key, budget.onWork) : undefined;
     budget.keep(BYTES_PER_HIT + hit.key.length + (payload?.length ?? 0));
     for (const [label, value] of content) budget.keep(BYTES_PER_FIELD + label.length + (value?.length ?? 0));
-    return {
-      key: hit.key,
-      score: hit.score,
-      distance: hit.distance,
-      sortValue: hit.sortValue,
-      content,
-      payload,
-    };
+    const { key, score, distance, sortValue } = hit;
+    return { key, score, distance, sortValue, content, payload, shares: shares?.get(key) };
   });
   return { total, rows };
 }

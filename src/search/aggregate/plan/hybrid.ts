@@ -11,7 +11,7 @@ import { parseSearch } from "../../query/parse.ts";
 import type { SearchRequest } from "../../query/request.ts";
 import { fieldTableOf } from "../../query/resolve/fields.ts";
 import { queryVector } from "../../query/resolve/vectors.ts";
-import { fuse, type Fusion } from "../run/fusion.ts";
+import { type Contributions, explainFusion, fuse, type Fusion } from "../run/fusion.ts";
 import { IDENTITY } from "../values.ts";
 import { type Clause, ClauseReader } from "./clauses.ts";
 import { type Aggregation, COMBINED_SCORE, DISTANCE, SCORE } from "../model.ts";
@@ -24,7 +24,7 @@ const DEFAULT_WEIGHTS = { alpha: 0.3, beta: 0.7 };
 const SCORE_NAME = "__score";
 const ALIAS = "YIELD_SCORE_AS";
 
-const UNSUPPORTED = ["DIALECT", "EXPLAINSCORE", "FORMAT", "WITHCURSOR", "WITHSCORES"];
+const UNSUPPORTED = ["DIALECT", "FORMAT", "WITHCURSOR", "WITHSCORES"];
 
 /** The arguments of a method, such as `KNN 2 K 10`. */
 class Arguments {
@@ -84,18 +84,25 @@ export function parseHybrid(definition: IndexDefinition, words: readonly string[
   }
   const vector = readVectorClause(cursor);
   let combination = readCombination(new Cursor([]), undefined);
+  let contributions: Contributions | undefined;
   while (!cursor.isAtEnd) {
-    if (cursor.accept("COMBINE"))
+    if (cursor.accept("EXPLAINSCORE")) contributions = [new Map(), new Map()];
+    else if (cursor.accept("COMBINE"))
       combination = readCombination(cursor, cursor.choice("COMBINE", ["RRF", "LINEAR"]));
     else if (cursor.accept("NOSORT"))
       continue; // a performance hint: the fusion sorts anyway
     else if (!reader.readClause() && !reader.readQueryOption(["PARAMS", "TIMEOUT"]))
       reader.refuse(UNSUPPORTED);
   }
+  if (contributions !== undefined && clauses.some(({ kind }) => kind === "group"))
+    throw new ReplyError("EXPLAINSCORE is not supported with GROUPBY");
   const { window, method } = combination;
   const common = ["DIALECT", "2", ...queryWords];
   const text = parseSubquery(definition, "SEARCH", [...textWords, ...common]);
   const { query, metric } = resolveVectorQuery(definition, vector, common, window);
+  const fusion = { window, vectorWindow: query.limit, metric, method };
+  const vectorName = vector.method === "RANGE" ? `RANGE, radius ${vector.options.number("RADIUS")}` : "KNN";
+  const names = [text.scorer ?? "BM25STD", vectorName] as const;
   if (!clauses.some(({ kind }) => kind === "page"))
     clauses.push({ kind: "page", order: undefined, offset: 0, limit: DEFAULT_LIMIT });
   return {
@@ -110,7 +117,8 @@ export function parseHybrid(definition: IndexDefinition, words: readonly string[
       },
       query,
     ],
-    select: (rows) => fuse(rows, { window, vectorWindow: query.limit, metric, method }),
+    select: (rows) => fuse(rows, fusion, contributions),
+    explain: contributions && ((row) => explainFusion(row, fusion, contributions, names)),
     cursor: undefined,
     dialect: 2,
     timeoutMs: text.timeoutMs,

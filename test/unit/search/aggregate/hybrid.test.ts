@@ -43,6 +43,25 @@ test.each([
   expect(hybrid(`SEARCH fig VSIM @v $q ${words}`)).toBe(table);
 });
 
+test("EXPLAINSCORE names the rank and the share of each query", () => {
+  const words = "SEARCH fig SCORER DISMAX VSIM @v $q COMBINE RRF 2 CONSTANT 0 EXPLAINSCORE LIMIT 0 2";
+  const rows = must(`FT.HYBRID i ${words} LOAD 1 @n PARAMS 2 q a`)[3];
+  const formula = "(RRF: the sum of 1 / (0 + rank))";
+  const both = [
+    "1 for text rank 1 with the score 1 (DISMAX)",
+    "0.5 for vector rank 2 with the score 0.5 (KNN)",
+  ];
+  const one = [
+    "0 for no match among the best of the text query (DISMAX)",
+    "1 for vector rank 1 with the score 1 (KNN)",
+  ];
+  expect(rows).toEqual([
+    ["n", "2", "score", ["1.5", [`final score: 1.5 ${formula}`, both]]],
+    ["n", "1", "score", ["1", [`final score: 1 ${formula}`, one]]],
+  ]);
+  expect(hybrid(`${words} LOAD 3 @n AS score`)).toBe("4 | score 2 | score 1");
+});
+
 test("LINEAR weighs the text score by 0.3 and the similarity by 0.7", () => {
   const score = Number((must("FT.SEARCH i fig WITHSCORES NOCONTENT") as string[])[2]);
   const table = hybrid("SEARCH fig YIELD_SCORE_AS s VSIM @v $q COMBINE LINEAR 0 FILTER \"@__key=='b'\"");
@@ -81,7 +100,7 @@ test.each([
   ['SEARCH "*=>[KNN 1 @v $q]" VSIM @v $q', "not allowed in FT.HYBRID SEARCH"],
   ['SEARCH fig VSIM @v $q FILTER "fig -@v:[VECTOR_RANGE 1 $q]"', "not allowed in FT.HYBRID VSIM FILTER"],
   ["SEARCH fig VSIM @v $q WITHCURSOR", "ERR WITHCURSOR is not supported in FT.HYBRID"],
-  ["SEARCH fig VSIM @v $q EXPLAINSCORE", "ERR EXPLAINSCORE is not supported in FT.HYBRID"],
+  ["SEARCH fig VSIM @v $q EXPLAINSCORE GROUPBY 0", "EXPLAINSCORE is not supported with GROUPBY"],
 ])("%s is refused", (words, error) => {
   expect(hybrid(words)).toContain(error);
 });

@@ -31,3 +31,31 @@ describe("payloads and sort keys", () => {
   test("HAMMING is refused if it would have to compare payloads", () =>
     expect(node().ask("FT.SEARCH i * SCORER HAMMING PAYLOAD secret")).toContain("HAMMING with payloads"));
 });
+
+describe("EXPLAINSCORE", () => {
+  function explained(query, options = "") {
+    const server = searchNode(scope);
+    server.must("FT.CREATE i SCORE 0.5 SCHEMA t TEXT g TAG n NUMERIC");
+    server.must('HSET a t "tea tea cups pot" g x n 1; HSET b t "tea teapot" g y n 2; HSET c t cup n 3');
+    const reply = server.must(
+      `FT.SEARCH i '${query}' WITHSCORES EXPLAINSCORE NOCONTENT DIALECT 2 ${options}`,
+    );
+    return reply.filter((each) => Array.isArray(each));
+  }
+
+  test.each(["*", "tea cup", '"tea cups" | te*', "(tea pot) | @g:{y}", "tea ~cup -@g:{y} @n:[0 9]"])(
+    "the shares of %s sum to the score",
+    (query) => {
+      const results = explained(query);
+      expect(results).not.toBeEmpty();
+      for (const [score, [, lines]] of results)
+        expect(lines.reduce((sum, line) => sum + parseFloat(line), 0)).toBeCloseTo(Number(score), 12);
+    },
+  );
+
+  test("names the conditions, and leaves out an alternative that does not match", () =>
+    expect(explained("(tea pot) | teapot", "SCORER DISMAX VERBATIM")).toEqual([
+      ["3", ["final score: 3 (DISMAX)", ["2 for tea", "1 for pot"]]],
+      ["1", ["final score: 1 (DISMAX)", ["1 for teapot"]]],
+    ]));
+});

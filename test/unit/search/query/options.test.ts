@@ -16,6 +16,7 @@ describe("options", () => {
       distanceName: undefined,
       showsScores: false,
       ignoresFrequencies: false,
+      explainsScores: false,
       showsPayloads: false,
       showsSortKeys: false,
       timeoutMs: undefined,

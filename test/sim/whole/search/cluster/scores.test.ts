@@ -16,7 +16,7 @@ import { migrateSlot, scenario, startCluster, startStandalone } from "../../step
 import { logIn, mastersOf, run, runOnAll, SLOTS } from "./steps.ts";
 
 const CREATE =
-  "FT.CREATE i SCHEMA a TEXT WEIGHT 2 b TEXT g TAG n NUMERIC v VECTOR FLAT 6 TYPE INT8 DIM 1 DISTANCE_METRIC L2";
+  "FT.CREATE i PAYLOAD_FIELD b SCHEMA a TEXT WEIGHT 2 b TEXT g TAG n NUMERIC v VECTOR FLAT 6 TYPE INT8 DIM 1 DISTANCE_METRIC L2";
 const USER = "ACL SETUSER app on >pw +@all ~*[1357]";
 const WORDS = ["run", "running", "runs", "rung", "walk", "walked", "tea", "team", "teas", "cup"];
 const QUERIES = [
@@ -57,7 +57,7 @@ function requestsOf(query: string, scorer: string): Argument[][] {
   const page = ["NOCONTENT", "LIMIT", 1, 30, ...options];
   return [
     ["FT.SEARCH", "i", query, ...page],
-    ["FT.SEARCH", "i", query, "WITHSCORES", ...page],
+    ["FT.SEARCH", "i", query, "WITHSCORES", "EXPLAINSCORE", "WITHPAYLOADS", ...page],
     [
       "FT.SEARCH",
       "i",
@@ -88,6 +88,7 @@ function requestsOf(query: string, scorer: string): Argument[][] {
       "VSIM",
       "@v",
       "$q",
+      "EXPLAINSCORE",
       ...VECTOR,
     ],
   ];
