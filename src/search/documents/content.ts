@@ -3,7 +3,7 @@ import type { Hit } from "../../engine/search/model.ts";
 import type { JsonCell, JsonSource, Source } from "../../engine/search/source.ts";
 import { formatValue, parseNumeric } from "../analysis/numbers.ts";
 import type { Field, IndexDefinition } from "../definition/model.ts";
-import type { ReturnedField, SearchRequest } from "../query/request.ts";
+import { type ReturnedField, returnsAllMatches, type SearchRequest } from "../query/request.ts";
 import type { Content } from "../results/model.ts";
 import { sortText } from "./builder.ts";
 
@@ -14,23 +14,22 @@ type Value = string | null | undefined;
 export const KEY_NAME = "__key";
 
 export class ContentBuilder {
-  readonly #fields: readonly Field[];
+  readonly #definition: IndexDefinition;
   readonly #fieldsByName: ReadonlyMap<string, Field>;
-  /** A hash is returned without this field, unless RETURN names it. */
-  readonly #payloadField: string | undefined;
 
-  constructor({ fields, payloadField }: IndexDefinition) {
-    this.#payloadField = payloadField;
-    this.#fields = fields;
-    this.#fieldsByName = new Map(fields.map((field) => [field.name, field]));
+  constructor(definition: IndexDefinition) {
+    this.#definition = definition;
+    this.#fieldsByName = new Map(definition.fields.map((field) => [field.name, field]));
   }
 
   build(source: Source, request: SearchRequest, hit: Hit): Content {
     if (request.content === "none") return [];
+    if (source.type === "JSON" && returnsAllMatches(this.#definition, request.dialect))
+      return this.#allMatches(source, request, hit);
     const hasOwnValues = request.distanceName !== undefined || request.order.by === "field";
     if (request.content === "all" && source.type === "HASH" && !hasOwnValues) {
       const pairs: [string, string][] = [];
-      source.forEach((name, value) => name !== this.#payloadField && pairs.push([name, value]));
+      source.forEach((name, value) => name !== this.#definition.payloadField && pairs.push([name, value]));
       return pairs;
     }
     const values =
@@ -40,19 +39,20 @@ export class ContentBuilder {
     return [...values].filter((entry): entry is [string, string | null] => entry[1] !== undefined);
   }
 
-  /** Without RETURN, the distance and the sort field precede the document. */
+  /** Without RETURN, the distance and the sort field precede the document. A hash omits its payload. */
   #whole(source: Source, { distanceName, order }: SearchRequest, hit: Hit): Map<string, Value> {
     const values = new Map<string, Value>();
     if (distanceName !== undefined) values.set(distanceName, distanceOf(hit));
     if (order.by === "field") {
-      const field = this.#fields[order.field]!;
+      const field = this.#definition.fields[order.field]!;
       const value = fieldValue(source, field);
       values.set(field.name, field.isSortable ? sortText(field, value ?? undefined) : value);
     }
     if (source.type === "JSON") values.set("$", source.text(source.match("$")[0]!));
     else
       source.forEach(
-        (name, value) => name !== distanceName && name !== this.#payloadField && values.set(name, value),
+        (name, value) =>
+          name !== distanceName && name !== this.#definition.payloadField && values.set(name, value),
       );
     return values;
   }
@@ -70,6 +70,24 @@ export class ContentBuilder {
       values.set(label, name === distanceName ? distanceOf(hit) : this.#named(source, name, hit.key));
     }
     return values;
+  }
+
+  /** The form of dialects 3 and 4. */
+  #allMatches(source: JsonSource, { content, distanceName, order }: SearchRequest, hit: Hit): Content {
+    const sortName = order.by === "field" ? this.#definition.fields[order.field]!.name : undefined;
+    const defaults = [...new Set([distanceName, sortName, "$"])].filter((name) => name !== undefined);
+    const returned =
+      typeof content === "string" ? defaults.map((name) => ({ source: name, label: name })) : content;
+    return returned.flatMap(({ source: name, label }) => {
+      const path = this.#fieldsByName.get(name)?.identifier ?? (name.startsWith("$") ? name : undefined);
+      const value =
+        name === distanceName
+          ? distanceOf(hit)
+          : path === undefined
+            ? this.#named(source, name, hit.key)
+            : matchesText(source, path);
+      return value === undefined ? [] : [[label, value] as const];
+    });
   }
 
   #named(source: Source, name: string, key: string): Value {
@@ -96,6 +114,11 @@ export function fieldValue(source: Source, field: Field): Value {
 function pathValue(source: JsonSource, path: string): Value {
   const [cell] = path.startsWith("$") ? source.match(path, 1) : [];
   return cell === undefined ? undefined : jsonValue(source, cell);
+}
+
+function matchesText(source: JsonSource, path: string): Value {
+  const cells = source.match(path);
+  return cells.length === 0 ? undefined : `[${cells.map((cell) => source.text(cell)).join(",")}]`;
 }
 
 function jsonValue(source: JsonSource, cell: JsonCell): Value {

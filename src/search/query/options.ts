@@ -12,6 +12,8 @@ import type { Dialect } from "./syntax/lexer.ts";
 
 export interface SearchOptions extends MarkupClauses {
   dialect: Dialect;
+  /** The value of DIALECT. Dialects 3 and 4 have the syntax of dialect 2. */
+  statedDialect?: number;
   offset: number;
   limit: number;
   sortBy?: { readonly name: string; readonly isDescending: boolean };
@@ -195,10 +197,10 @@ function readParameters(cursor: Cursor, options: SearchOptions): void {
 
 function readDialect(cursor: Cursor, options: SearchOptions): void {
   const dialect = parseCount(readWord(cursor, "Need an argument for DIALECT"));
-  if (dialect === 3 || dialect === 4) throw unsupported(`DIALECT ${dialect}`);
-  if (dialect !== 1 && dialect !== 2)
+  if (dialect === undefined || dialect < 1 || dialect > 4)
     throw new ReplyError("DIALECT requires a non negative integer >=1 and <= 4");
-  options.dialect = dialect;
+  options.dialect = dialect === 1 ? 1 : 2;
+  options.statedDialect = dialect;
 }
 
 function readTimeout(cursor: Cursor, options: SearchOptions): void {

@@ -6,7 +6,7 @@ import type { IndexDefinition } from "../definition/model.ts";
 import { echo, unsupported } from "./errors.ts";
 import { resolveMarkup } from "./markup.ts";
 import { parseOptions } from "./options.ts";
-import type { SearchRequest } from "./request.ts";
+import { returnsAllMatches, type SearchRequest } from "./request.ts";
 import { Bindings } from "./resolve/bindings.ts";
 import { combine, NOTHING } from "./resolve/combine.ts";
 import { maskOf } from "./resolve/fields.ts";
@@ -19,9 +19,11 @@ import { parseQuery } from "./syntax/parser.ts";
 /** `words` starts with the query string. Throws a ReplyError for every request that cannot run. */
 export function parseSearch(definition: IndexDefinition, words: readonly string[]): SearchRequest {
   const options = parseOptions(words);
-  const { dialect, offset, limit, returned, flags, timeoutMs } = options;
+  const { dialect, statedDialect = dialect, offset, limit, returned, flags, timeoutMs } = options;
   if (options.scorer === "HAMMING" && options.payload !== undefined && definition.payloadField !== undefined)
     throw unsupported("SCORER HAMMING with payloads");
+  if (returnsAllMatches(definition, statedDialect) && (options.highlights ?? options.summaries))
+    throw unsupported(`HIGHLIGHT or SUMMARIZE with DIALECT ${statedDialect} on a JSON index`);
   const bindings = new Bindings(definition, options, words[0]!);
   const tree = parseQuery(words[0]!, dialect, bindings.isStopWord);
 
@@ -50,7 +52,7 @@ export function parseSearch(definition: IndexDefinition, words: readonly string[
     needsScores: showsScores,
     scorer: options.scorer,
     ignoresFrequencies: definition.hints.includes("NOFREQS"),
-    dialect,
+    dialect: statedDialect,
     content: flags.has("NOCONTENT") || returned?.length === 0 ? "none" : (returned ?? "all"),
     markup: resolveMarkup(definition, options),
     distanceName,

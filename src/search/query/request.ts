@@ -1,5 +1,6 @@
 // FT.SEARCH after parsing. All texts are byte strings (resp/byte-text.ts).
 import type { Query } from "../../engine/search/model.ts";
+import type { IndexDefinition } from "../definition/model.ts";
 import type { Markup } from "./markup.ts";
 
 /** One entry of RETURN. */
@@ -26,3 +27,7 @@ export interface SearchRequest extends Query {
   /** TIMEOUT. */
   readonly timeoutMs: number | undefined;
 }
+
+/** True if a returned value is the JSON array of all matches of its path, instead of the first match. */
+export const returnsAllMatches = ({ keyType }: IndexDefinition, dialect: number): boolean =>
+  keyType === "JSON" && dialect >= 3;

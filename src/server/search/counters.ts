@@ -16,7 +16,7 @@ const BYTES_PER_FAILURE = 64;
 export class IndexCounters {
   uses = 0;
   indexingMs = 0;
-  readonly dialectUses = [0, 0];
+  readonly dialectUses = [0, 0, 0, 0];
   ofIndex = NO_FAILURES;
   readonly ofFields = new Map<number, Failures>();
   /** Oldest first. A failure of a forbidden key must not displace the last one that a user may see. */

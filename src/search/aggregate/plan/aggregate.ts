@@ -1,7 +1,9 @@
 // Parses FT.AGGREGATE.
 import type { Cursor } from "../../definition/cursor.ts";
 import type { IndexDefinition } from "../../definition/model.ts";
+import { unsupported } from "../../query/errors.ts";
 import { parseSearch } from "../../query/parse.ts";
+import { returnsAllMatches } from "../../query/request.ts";
 import { bestRows } from "../run/fusion.ts";
 import { ALL_QUERY_OPTIONS, ClauseReader } from "./clauses.ts";
 import { type Aggregation, type CursorOptions, DISTANCE, SCORE } from "../model.ts";
@@ -32,6 +34,7 @@ export function parseAggregate(definition: IndexDefinition, words: readonly stri
     definition,
     [text, ...reader.queryWords],
   );
+  if (returnsAllMatches(definition, dialect)) throw unsupported(`DIALECT ${dialect} on a JSON index`);
   const shown: [string, number][] = distanceName === undefined ? [] : [[distanceName, DISTANCE]];
   if (needsScores) shown.push(["__score", SCORE]);
   const order =

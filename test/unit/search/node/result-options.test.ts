@@ -59,3 +59,23 @@ describe("EXPLAINSCORE", () => {
       ["1", ["final score: 1 (DISMAX)", ["1 for teapot"]]],
     ]));
 });
+
+test.each([3, 4])("dialect %d returns all matches of a JSON path", (dialect) => {
+  const server = searchNode(scope);
+  server.must("FT.CREATE j ON JSON SCHEMA $.a[*] AS a TAG $.n AS n NUMERIC; FT.CREATE h SCHEMA t TEXT");
+  server.must(`JSON.SET d $ '{"a":["x","y"],"n":1}'; HSET k t tea`);
+  const ask = (line) => server.ask(`${line} DIALECT ${dialect}`);
+  expect(ask("FT.SEARCH j @a:{y} SORTBY n")).toEqual([1, "d", ["n", "[1]", "$", '[{"a":["x","y"],"n":1}]']]);
+  expect(ask("FT.SEARCH j * RETURN 4 a $.a $.none __key")[2]).toEqual([
+    "a",
+    '["x","y"]',
+    "$.a",
+    '[["x","y"]]',
+    "__key",
+    "d",
+  ]);
+  expect(ask("FT.SEARCH h '-cup tea'")).toEqual([1, "k", ["t", "tea"]]);
+  expect(ask("FT.AGGREGATE h tea LOAD 1 @t")).toEqual([1, ["t", "tea"]]);
+  expect(ask("FT.AGGREGATE j *")).toContain("on a JSON index is not supported in FT.AGGREGATE");
+  expect(ask("FT.SEARCH j * RETURN 1 a HIGHLIGHT")).toContain("on a JSON index is not supported");
+});

@@ -50,9 +50,8 @@ describe("options", () => {
     ["VERBATIM constructor", "Unknown argument `constructor` at position 2 for <main>"],
   ])("%s is an error", (options, error) => expect(outcome("*", options)).toBe(error));
 
-  test.each(["DIALECT 3", "DIALECT 4", "SCORER BM25STD.NORM", "LANGUAGE chinese"])(
-    "%s is refused by name",
-    (option) => expect(outcome("*", option)).toBe(`ERR ${option} is not supported in FT.SEARCH`),
+  test.each(["SCORER BM25STD.NORM", "LANGUAGE chinese"])("%s is refused by name", (option) =>
+    expect(outcome("*", option)).toBe(`ERR ${option} is not supported in FT.SEARCH`),
   );
 });
 
