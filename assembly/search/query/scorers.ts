@@ -39,7 +39,7 @@ export function usesStatistics(run: Run): bool {
 }
 
 /** @param data a term's data in the record */
-export function frequencyOf(run: Run, record: DocumentRecord, data: usize): f64 {
+export function frequencyOf(run: Run, record: DocumentRecord, data: u32): f64 {
   return run.request.ignoresFrequencies ? 1 : record.frequency(data);
 }
 

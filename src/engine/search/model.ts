@@ -231,7 +231,7 @@ export interface Query {
   /** Default: BM25STD. */
   readonly scorer?: Scorer | undefined;
   /** True if a term scores as if it occurred once, with the weight 1. */
-  readonly ignoresFrequencies?: boolean;
+  readonly ignoresFrequencies?: boolean | undefined;
   /** Default: those of the permitted documents in this index. */
   readonly statistics?: Statistics | undefined;
 }

@@ -48,7 +48,7 @@ const FLAGS = [
   "WITHOUTCOUNT",
 ] as const;
 
-const UNSUPPORTED = ["ADDSCORES", "BM25STD_TANH_FACTOR", "EXPANDER", "EXPLAINSCORE", "FORMAT", "WITHCURSOR"];
+const UNSUPPORTED = ["ADDSCORES", "BM25STD_TANH_FACTOR", "EXPANDER", "FORMAT", "WITHCURSOR"];
 
 const READERS: Readonly<Record<string, (cursor: Cursor, options: SearchOptions) => void>> = {
   LIMIT: readLimit,

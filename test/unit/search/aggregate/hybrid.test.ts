@@ -45,7 +45,7 @@ test.each([
 
 test("EXPLAINSCORE names the rank and the share of each query", () => {
   const words = "SEARCH fig SCORER DISMAX VSIM @v $q COMBINE RRF 2 CONSTANT 0 EXPLAINSCORE LIMIT 0 2";
-  const rows = must(`FT.HYBRID i ${words} LOAD 1 @n PARAMS 2 q a`)[3];
+  const rows = (must(`FT.HYBRID i ${words} LOAD 1 @n PARAMS 2 q a`) as Plain[])[3];
   const formula = "(RRF: the sum of 1 / (0 + rank))";
   const both = [
     "1 for text rank 1 with the score 1 (DISMAX)",

@@ -3,6 +3,7 @@ import { describe, expect, test } from "bun:test";
 import { needsRelease5 } from "../../../../src/search/definition/model.ts";
 import { parseDefinition, validated } from "../../../../src/search/definition/parse.ts";
 import { fileScope } from "../../../support/cleanup.ts";
+import type { Plain } from "../../../support/resp.ts";
 import { searchNode, valueIn } from "../../../support/search/bare-node.ts";
 
 const scope = fileScope();
@@ -17,7 +18,7 @@ test.each(["PAYLOAD_FIELD p", "NOOFFSETS", "NOFIELDS", "NOFREQS"])(
 );
 
 describe("storage options", () => {
-  function node(option) {
+  function node(option: string) {
     const server = searchNode(scope);
     server.must(`FT.CREATE i ${option} SCHEMA t TEXT u TEXT g TAG`);
     server.must('HSET a t "tea cup cup" g x; HSET b t "tea tea cup" g x');
@@ -44,14 +45,14 @@ describe("storage options", () => {
     const server = node(option);
     expect(server.must("FT.SEARCH i tea VERBATIM SCORER DISMAX WITHSCORES NOCONTENT")).toEqual(reply);
     const rows = server.must("FT.AGGREGATE i tea VERBATIM SCORER DISMAX ADDSCORES SORTBY 2 @__score DESC");
-    expect(rows[1]).toEqual(["__score", reply[2]]);
+    expect((rows as Plain[])[1]).toEqual(["__score", reply[2]!]);
     expect(valueIn(server.must("FT.INFO i"), "index_options")).toEqual([option]);
   });
 });
 
 describe("SVS-VAMANA", () => {
   const SCHEMA = "SCHEMA v VECTOR SVS-VAMANA";
-  const words = (options) => {
+  const words = (options: string) => {
     const list = `TYPE FLOAT16 DIM 2 DISTANCE_METRIC L2 ${options}`.split(" ");
     return `i ${SCHEMA} ${list.length} ${list.join(" ")}`;
   };
@@ -67,12 +68,12 @@ describe("SVS-VAMANA", () => {
   test("finds neighbours, and accepts its hints", () => {
     const server = searchNode(scope);
     server.must(`FT.CREATE ${words(OPTIONS)}; HSET a v AAAA; HSET b v BBBB; HSET c v CCCC`);
-    expect(valueIn(server.must("FT.INFO i"), "attributes")[0].join(" ")).toMatch(
+    expect((valueIn(server.must("FT.INFO i"), "attributes") as Plain[][])[0]!.join(" ")).toMatch(
       /algorithm SVS-VAMANA .* compression LeanVec4x8 reduce 1 search_window_size 40$/,
     );
-    const search = (hints) =>
+    const search = (hints: string) =>
       server.ask(`FT.SEARCH i '*=>[KNN 2 @v $q]=>{${hints}}' PARAMS 2 q CCCC NOCONTENT DIALECT 2`);
-    expect(search("$SHARD_K_RATIO: 0.1; $SEARCH_WINDOW_SIZE: 5; $USE_SEARCH_HISTORY: ON")).toEqual([
+    expect(search("$SHARD_K_RATIO: 0.1;$SEARCH_WINDOW_SIZE: 5;$USE_SEARCH_HISTORY: ON")).toEqual([
       2,
       "c",
       "b",

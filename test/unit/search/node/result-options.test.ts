@@ -1,6 +1,7 @@
 // The options of FT.SEARCH that add to each result, or change its form.
 import { describe, expect, test } from "bun:test";
 import { fileScope } from "../../../support/cleanup.ts";
+import type { Plain } from "../../../support/resp.ts";
 import { searchNode } from "../../../support/search/bare-node.ts";
 
 const scope = fileScope();
@@ -33,14 +34,14 @@ describe("payloads and sort keys", () => {
 });
 
 describe("EXPLAINSCORE", () => {
-  function explained(query, options = "") {
+  function explained(query: string, options = "") {
     const server = searchNode(scope);
     server.must("FT.CREATE i SCORE 0.5 SCHEMA t TEXT g TAG n NUMERIC");
     server.must('HSET a t "tea tea cups pot" g x n 1; HSET b t "tea teapot" g y n 2; HSET c t cup n 3');
     const reply = server.must(
       `FT.SEARCH i '${query}' WITHSCORES EXPLAINSCORE NOCONTENT DIALECT 2 ${options}`,
     );
-    return reply.filter((each) => Array.isArray(each));
+    return (reply as Plain[]).filter((each) => Array.isArray(each)) as [string, [string, string[]]][];
   }
 
   test.each(["*", "tea cup", '"tea cups" | te*', "(tea pot) | @g:{y}", "tea ~cup -@g:{y} @n:[0 9]"])(
@@ -64,9 +65,9 @@ test.each([3, 4])("dialect %d returns all matches of a JSON path", (dialect) => 
   const server = searchNode(scope);
   server.must("FT.CREATE j ON JSON SCHEMA $.a[*] AS a TAG $.n AS n NUMERIC; FT.CREATE h SCHEMA t TEXT");
   server.must(`JSON.SET d $ '{"a":["x","y"],"n":1}'; HSET k t tea`);
-  const ask = (line) => server.ask(`${line} DIALECT ${dialect}`);
+  const ask = (line: string) => server.ask(`${line} DIALECT ${dialect}`);
   expect(ask("FT.SEARCH j @a:{y} SORTBY n")).toEqual([1, "d", ["n", "[1]", "$", '[{"a":["x","y"],"n":1}]']]);
-  expect(ask("FT.SEARCH j * RETURN 4 a $.a $.none __key")[2]).toEqual([
+  expect((ask("FT.SEARCH j * RETURN 4 a $.a $.none __key") as Plain[])[2]).toEqual([
     "a",
     '["x","y"]',
     "$.a",

@@ -63,6 +63,7 @@ function requestsOf(query: string, scorer: string): Argument[][] {
       "i",
       query,
       "WITHSCORES",
+      "WITHSORTKEYS",
       "SORTBY",
       "n",
       "FILTER",
