@@ -177,8 +177,19 @@ export const MODULE_FORMS: readonly Form[] = [
     },
     { requests: "FT.INFO items", ...INDEXED },
     { requests: "FT._LIST", ...INDEXED },
+    { requests: "FT.TAGVALS items kind", ...INDEXED },
+    { requests: "FT.EXPLAIN items model#", ...INDEXED },
+    { requests: "FT.EXPLAINCLI items model#", ...INDEXED },
+    { requests: "FT.PROFILE items SEARCH QUERY model#", ...INDEXED },
+    { requests: "FT.SYNUPDATE items shoes shoe boot; FT.SYNDUMP items", ...INDEXED },
+    {
+      requests: "FT.ALIASADD live items; FT.ALIASUPDATE live items; FT.ALIASLIST items; FT.ALIASDEL live",
+      name: "FT.ALIASADD; FT.ALIASUPDATE; FT.ALIASLIST; FT.ALIASDEL",
+      ...INDEXED,
+    },
   ]),
   ...reads("", [
+    "FT.CONFIG GET TIMEOUT",
     {
       requests: "FT.CREATE new:# SCHEMA title TEXT; FT.ALTER new:# SCHEMA ADD kind TAG; FT.DROPINDEX new:#",
       name: "FT.CREATE; FT.ALTER; FT.DROPINDEX",
