@@ -34,6 +34,9 @@ const REVISION = {
   usesDatabase: true,
 } as const;
 
+/** A change of an alias can take an index from its clients, as a drop does. */
+const ALIAS_CHANGE = { ...REVISION, equivalents: [...REVISION.equivalents, "ft.dropindex"] } as const;
+
 const DESCRIPTION = {
   arity: -1,
   flags: ["readonly", "module"],
@@ -85,7 +88,7 @@ export const searchFamily = family("search", [
     run: aggregate,
   },
   {
-    ...REVISION,
+    ...ALIAS_CHANGE,
     name: "ft.aliasadd",
     since: "1.0.0",
     summary: "Gives a search index another name.",
@@ -93,7 +96,7 @@ export const searchFamily = family("search", [
     run: alias("ft.aliasadd"),
   },
   {
-    ...REVISION,
+    ...ALIAS_CHANGE,
     name: "ft.aliasdel",
     flags: ["write", "module"],
     since: "1.0.0",
@@ -109,7 +112,7 @@ export const searchFamily = family("search", [
     run: describe("ft.aliaslist"),
   },
   {
-    ...REVISION,
+    ...ALIAS_CHANGE,
     name: "ft.aliasupdate",
     since: "1.0.0",
     summary: "Creates an alias, or moves it to another search index.",
