@@ -60,8 +60,9 @@ export type Request =
   | { readonly type: Lookup; readonly name: string; readonly others?: readonly string[] }
   /**
    * Stores the entries that are newer, and returns the entries that have these names afterwards. With `create`, a
-   * definition does not replace another. `replace` has the entries on which a change is based, and then their
-   * revisions. It stores nothing if a base is outdated, and returns only the entry with the last name.
+   * definition replaces no other, and the response has the entry with the last name, or else the indexes that have
+   * that name as an alias. `replace` has the entries on which a change is based, and then their revisions.
+   * It stores nothing if a base is outdated, and returns only the entry with the last name.
    */
   | { readonly type: "write" | "create" | "replace"; readonly entries: readonly CatalogEntry[] }
   /** Runs FT.CURSOR for a user, on the node that has the cursor. */

@@ -66,9 +66,12 @@ export class Alteration {
   }
 }
 
-/** A later revision may have removed an alias again. A rival has the same number as the entry. */
-const isApplied = ({ version, definition }: IndexEntry, stored: CatalogEntry | undefined): boolean =>
-  stored?.definition !== undefined &&
-  isSameLineage(stored.version, version) &&
-  (isSameVersion(stored.version, version) || revisionNumberOf(stored.version) > revisionNumberOf(version)) &&
-  extendsDefinition(stored.definition, definition);
+/** Returns false if a rival change has replaced the entry. A rival has the same revision number. */
+function isApplied({ version, definition }: IndexEntry, stored: CatalogEntry | undefined): boolean {
+  // A concurrent drop counts as later than the change, because an alias has already left its former index.
+  if (stored?.definition === undefined || !isSameLineage(stored.version, version)) return true;
+  const isLater = revisionNumberOf(stored.version) > revisionNumberOf(version);
+  return (
+    isSameVersion(stored.version, version) || (isLater && extendsDefinition(stored.definition, definition))
+  );
+}

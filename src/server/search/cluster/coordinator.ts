@@ -221,7 +221,7 @@ export class Coordinator {
       if (type === "prepare" && needed !== type) return this.create(operation, name, parse, needed);
       if (type === "prepareSkip" && !areAllMasters(this.parts, masters)) throw SKIP_NEEDS_ALL_MASTERS;
       // The arbiter may have missed the last drop.
-      const entries = newest === undefined ? [entry] : [newest, entry];
+      const entries = [...known.entries(), entry];
       askArbiter(this.parts, operation, masters, { type: "create", entries }, (stored) => {
         if (stored?.definition !== undefined && !isSameVersion(stored.version, version)) throw INDEX_EXISTS;
         if (entry.definition.skipsInitialScan) operation.retries.renew();

@@ -95,10 +95,9 @@ export class SharedCatalog {
           entries: this.catalog.entriesAbout([request.name, ...(request.others ?? [])]),
         };
       case "write":
+        return this.adopt(request.entries) ? this.#entriesOf(request.entries) : READ_ONLY;
       case "create":
-        return this.adopt(request.entries, request.type === "create")
-          ? this.#entriesOf(request.entries)
-          : READ_ONLY;
+        return this.#create(request.entries);
       case "replace":
         return this.#isOutdated(request.entries) || this.adopt(request.entries)
           ? this.#entriesOf(request.entries.slice(-1))
@@ -110,6 +109,15 @@ export class SharedCatalog {
       default:
         return request satisfies never;
     }
+  }
+
+  /** @param entries the new definition, after the entries that its coordinator has found */
+  #create(entries: readonly CatalogEntry[]): Response {
+    const created = entries.slice(-1);
+    if (!this.adopt(entries.slice(0, -1), true)) return READ_ONLY;
+    const holders = created.flatMap(({ name }) => this.catalog.holdersOf(name));
+    if (holders.length > 0) return { type: "entries", entries: holders };
+    return this.adopt(created, true) ? this.#entriesOf(created) : READ_ONLY;
   }
 
   #expectSkip(name: string): void {
