@@ -27,6 +27,7 @@ type Listener<Definition> = (
   name: string,
   entry: Entry<Definition> | undefined,
   source: ChangeSource,
+  previous: Entry<Definition> | undefined,
 ) => void;
 
 export const isSameVersion = (a: Version, b: Version): boolean =>
@@ -93,13 +94,14 @@ export class VersionedCatalog<Definition> {
     if (!supersedes(entry, known) && !supersedes(known!, entry)) return;
     this.#entries.delete(entry.name);
     this.#entries.set(entry.name, entry);
-    for (const listener of this.#listeners) listener(entry.name, entry, source);
+    for (const listener of this.#listeners) listener(entry.name, entry, source, known);
   }
 
   /** Removes an entry without a tombstone. */
   forget(name: string, source: ChangeSource): void {
+    const known = this.get(name);
     if (!this.#entries.delete(name)) return;
-    for (const listener of this.#listeners) listener(name, undefined, source);
+    for (const listener of this.#listeners) listener(name, undefined, source, known);
   }
 
   /** Makes the catalog contain exactly `entries`. */

@@ -63,6 +63,7 @@ type Listener = (
   name: string,
   entry: CatalogEntry | undefined,
   source: ChangeSource | "moved",
+  previous: CatalogEntry | undefined,
 ) => void;
 
 /**
@@ -82,9 +83,9 @@ export class Catalogs {
     const known = this.#catalogs.get(database);
     if (known !== undefined) return known;
     const catalog = new Catalog();
-    catalog.onChange((name, entry, source) => {
+    catalog.onChange((name, entry, source, previous) => {
       for (const listener of this.#listeners)
-        listener(database, name, entry, this.#isMoving ? "moved" : source);
+        listener(database, name, entry, this.#isMoving ? "moved" : source, previous);
     });
     this.#catalogs.set(database, catalog);
     return catalog;

@@ -1,4 +1,5 @@
 // Converts the entries of a catalog to and from their stored form (rdb/indexes/stored-index.ts).
+import { isSameLineage, supersedes } from "../catalog/catalog.ts";
 import { type SearchCommandSink, translateRediSearchCommand } from "../rdb/indexes/redisearch-commands.ts";
 import {
   formatIndex,
@@ -16,8 +17,9 @@ import { moveAlias } from "./aliases.ts";
 import type { Catalog, CatalogEntry } from "./catalog.ts";
 import { parseSynonymUpdate } from "./definition/alteration.ts";
 import type { IndexDefinition } from "./definition/model.ts";
-import { parseDefinition } from "./definition/parse.ts";
-import { definitionWords } from "./definition/words.ts";
+import { parseDefinition, withSynonyms } from "./definition/parse.ts";
+import { synonymsMissingFrom } from "./definition/synonyms.ts";
+import { definitionWords, hasSameEntries } from "./definition/words.ts";
 import { DocumentRules } from "./documents/rules.ts";
 
 const MAX_REASON_LENGTH = 300;
@@ -37,6 +39,43 @@ export function fromStored({ name, version, options }: StoredIndex): CatalogEntr
     DocumentRules.check(definition);
     return { name, version, definition };
   });
+}
+
+const isRevision = (entry: CatalogEntry, previous: CatalogEntry | undefined): boolean =>
+  previous !== undefined && isSameLineage(entry.version, previous.version) && supersedes(entry, previous);
+
+/**
+ * Returns the record that replaces `previous` with `entry`. The record of an FT.SYNUPDATE has only the new words,
+ * because thousands of calls would otherwise each repeat all synonyms. The first synonyms are stored with the whole
+ * definition, so that release 0.4.0 refuses them instead of ignoring them.
+ */
+export function changeTo(
+  entry: CatalogEntry,
+  previous: CatalogEntry | undefined,
+  database: number,
+): IndexChange {
+  const { name, version, definition: after } = entry;
+  const before = isRevision(entry, previous) ? previous?.definition : undefined;
+  const onlyGainsSynonyms =
+    after !== undefined &&
+    before !== undefined &&
+    before.synonyms.size > 0 &&
+    hasSameEntries(before, after) &&
+    JSON.stringify(before.aliases) === JSON.stringify(after.aliases) &&
+    synonymsMissingFrom(after.synonyms, before.synonyms).length === 0;
+  const lists = onlyGainsSynonyms ? synonymsMissingFrom(before.synonyms, after.synonyms) : undefined;
+  return lists === undefined || lists.length > 1
+    ? { type: "store", index: toStored(entry, database) }
+    : { type: "addSynonyms", index: { database, name, version, options: lists.flat(2) } };
+}
+
+/** Applies a record of the type `addSynonyms`, unless the catalog is ahead of it. Throws UnsupportedSearchError. */
+export function addSynonyms(catalog: Catalog, { name, version, options }: StoredIndex): void {
+  const known = catalog.get(name);
+  const before = known?.definition;
+  if (before === undefined || !isRevision({ name, version, definition: before }, known)) return;
+  const definition = orUnsupported(name, () => withSynonyms(before, [options[0] ?? "", options.slice(1)]));
+  catalog.put({ name, version, definition }, "replayed");
 }
 
 function orUnsupported<T>(name: string, parse: () => T): T {

@@ -10,8 +10,9 @@ import type { RdbCodec } from "../../rdb/sink.ts";
 import { supersedes } from "../../catalog/catalog.ts";
 import { Catalog } from "../../search/catalog.ts";
 import type { IndexDefinition } from "../../search/definition/model.ts";
+import { synonymsMissingFrom } from "../../search/definition/synonyms.ts";
 import { creationWords, definitionWords } from "../../search/definition/words.ts";
-import { changesOfRediSearch, fromStored } from "../../search/stored.ts";
+import { addSynonyms, changesOfRediSearch, fromStored } from "../../search/stored.ts";
 import { indexId, type IndexName, namesText } from "../index-names.ts";
 
 /** An index in its target database. */
@@ -31,9 +32,7 @@ export const copiedWords = (index: CopiedIndex): string[] => creationWords(copyO
 
 /** Returns the arguments of each FT.SYNUPDATE that a copy needs. @param before the definition that was copied last */
 export const synonymUpdates = ({ name, definition }: CopiedIndex, before?: IndexDefinition): string[][] =>
-  [...definition.synonyms]
-    .filter(([id, words]) => words.length !== before?.synonyms.get(id)?.length)
-    .map(([id, words]) => [name, id].concat(words));
+  synonymsMissingFrom(before?.synonyms, definition.synonyms).map(([id, words]) => [name, id].concat(words));
 
 /** Equal for two indexes whose copies are equal, with their aliases and synonyms. */
 export const copiedText = (index: CopiedIndex): string => JSON.stringify(definitionWords(copyOf(index)));
@@ -67,8 +66,11 @@ export class SourceIndexes {
   copied(): CopiedIndex[] {
     const indexes = new Map<string, CopiedIndex>();
     for (const [database, catalog] of [...this.#catalogs].toSorted(([a], [b]) => a - b))
-      for (const definition of catalog.definitions()) {
-        const index = { database: this.targetDatabase(database), name: definition.name, definition };
+      for (const stored of catalog.definitions()) {
+        const { name } = stored;
+        // Several indexes can have one alias: see `holdersOf`.
+        const aliases = stored.aliases.filter((alias) => catalog.resolve(alias)!.name === name);
+        const index = { database: this.targetDatabase(database), name, definition: { ...stored, aliases } };
         const other = indexes.get(indexId(index));
         if (other === undefined) indexes.set(indexId(index), index);
         else if (copiedText(other) !== copiedText(index)) {
@@ -93,6 +95,7 @@ export class SourceIndexes {
   /** Applies a control record of a replication stream. */
   apply(change: IndexChange): void {
     if (change.type === "store") this.add(change.index);
+    else if (change.type === "addSynonyms") addSynonyms(this.#catalogOf(change.index.database), change.index);
     else this.#catalogOf(change.database).forget(change.name, "replayed");
   }
 

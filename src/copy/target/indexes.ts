@@ -12,7 +12,8 @@ import { bytesOf } from "../../resp/byte-text.ts";
 import { withoutArguments } from "../../resp/errors.ts";
 import { printableLine } from "../../resp/printable.ts";
 import type { IndexDefinition } from "../../search/definition/model.ts";
-import { hasSameEntries } from "../../search/definition/words.ts";
+import { synonymsMissingFrom } from "../../search/definition/synonyms.ts";
+import { aliasesIn, hasSameEntries } from "../../search/definition/words.ts";
 import { type ConnectedMaster, withMasters } from "../connected-masters.ts";
 import type { Deployment } from "../deployment.ts";
 import { databasesOf, inDatabase, indexId, type IndexName, namesText } from "../index-names.ts";
@@ -46,6 +47,8 @@ export async function requireSearch(target: Deployment, indexes: readonly IndexN
 interface Existing {
   /** The `copiedText` of each index by name. Undefined if the server lists only the name. */
   readonly texts: ReadonlyMap<string, string | undefined>;
+  /** FT.DROPINDEX with one of these names would drop an index of another name. */
+  readonly aliases?: ReadonlySet<string>;
   /** Why the server cannot take indexes in the database. Without this check, a proxy of 0.4.0 would use database 0. */
   readonly obstacle?: string;
 }
@@ -56,6 +59,7 @@ async function readExisting(owner: IndexOwner): Promise<Existing> {
   if (!isError(list)) {
     const indexes = indexesIn(list, database);
     return {
+      aliases: new Set(indexes.flatMap(({ options = [] }) => aliasesIn(options))),
       texts: new Map(
         indexes.map(({ name, options }) => [name, options && JSON.stringify([name, ...options])]),
       ),
@@ -122,7 +126,13 @@ export class TargetIndexes {
       for (const database of databasesOf([...outdated, ...missing])) {
         const owner = new IndexOwner(this.target, database);
         await owner.locate(); // the owner at the time of the plan may have left the cluster
-        const revised = await this.#revise(owner, inDatabase(missing, database), [...wanted.values()]);
+        const aliases = new Set(
+          inDatabase([...wanted.values()], database).flatMap(({ definition }) => definition.aliases),
+        );
+        // A dropped index must first free its name for an alias. The others stay until their aliases have moved.
+        const displaced = inDatabase(outdated, database).filter(({ name }) => aliases.has(name));
+        if (displaced.length > 0) await this.#updateDatabase(owner, displaced, []);
+        const revised = await this.#revise(owner, inDatabase(missing, database), aliases);
         const rest = (indexes: readonly CopiedIndex[]): CopiedIndex[] =>
           inDatabase(indexes, database).filter(({ name }) => !revised.has(name));
         await this.#updateDatabase(owner, rest(outdated), rest(missing));
@@ -130,16 +140,16 @@ export class TargetIndexes {
     });
   }
 
-  /** Updates the indexes that need no rebuild, because only aliases or synonyms differ. Returns their names. */
+  /**
+   * Updates the indexes that need no rebuild, because only aliases or synonyms differ. Returns their names.
+   * @param aliases all aliases that the database should have
+   */
   async #revise(
     owner: IndexOwner,
     changed: readonly CopiedIndex[],
-    wanted: readonly CopiedIndex[],
+    aliases: ReadonlySet<string>,
   ): Promise<Set<string>> {
     const revised = new Set<string>();
-    const aliases = new Set(
-      inDatabase(wanted, owner.database).flatMap(({ definition }) => definition.aliases),
-    );
     for (const index of changed) {
       const before = this.#handled.get(indexId(index))?.definition;
       if (before === undefined || !this.#owned.has(indexId(index)) || !canRevise(before, index.definition))
@@ -185,9 +195,14 @@ export class TargetIndexes {
   ): Promise<void> {
     const listed = await readExisting(owner);
     const existing = new Map(listed.texts);
+    const isAlias = ({ name }: IndexName): boolean => listed.aliases?.has(name) === true;
     for (const index of outdated) {
       // In another database, FT.DROPINDEX of an absent name could reach the index of database 0.
-      if (this.#owned.delete(indexId(index)) && (existing.delete(index.name) || index.database === 0))
+      if (
+        this.#owned.delete(indexId(index)) &&
+        !isAlias(index) &&
+        (existing.delete(index.name) || index.database === 0)
+      )
         await drop(owner, index);
       this.#handled.delete(indexId(index));
     }
@@ -195,7 +210,7 @@ export class TargetIndexes {
       this.warnings.add(leftOutText(missing, listed.obstacle));
     for (const index of missing) {
       if (existing.get(index.name) === copiedText(index)) this.#keepIdentical(index);
-      else if (listed.obstacle === undefined) await this.#create(owner, index);
+      else if (listed.obstacle === undefined) await this.#create(owner, index, isAlias(index));
       this.#handled.set(indexId(index), index);
     }
   }
@@ -207,12 +222,20 @@ export class TargetIndexes {
     for (const name of index.definition.aliases) this.#ownedAliases.add(indexId({ ...index, name }));
   }
 
-  async #create(owner: IndexOwner, index: CopiedIndex): Promise<void> {
+  /** @param isAlias true if the target has listed the name as an alias */
+  async #create(owner: IndexOwner, index: CopiedIndex, isAlias: boolean): Promise<void> {
     const { idleSeconds } = index.definition;
     const words = copiedWords(index).map(bytesOf);
     const send = (): Promise<string | undefined> => owner.refusalOf("FT.CREATE", ...words);
     let refusal = await send();
-    if (refusal?.includes("Index already exists") === true) {
+    const isTaken = refusal?.includes("Index already exists") === true;
+    if (isTaken && isAlias) {
+      if (!this.replaces) {
+        const reason = "the target has an alias of that name. To free the name, first run FT.ALIASDEL";
+        return void this.warnings.add(leftOutText([index], reason));
+      }
+      refusal = (await owner.refusalOf("FT.ALIASDEL", bytesOf(index.name))) ?? (await send());
+    } else if (isTaken) {
       // RediSearch cannot drop a TEMPORARY index without its documents, and does not show whether an index is one.
       const canReplace = owner.shard.product === "slotmesh";
       if (!this.replaces || !canReplace) {
@@ -244,8 +267,7 @@ export class TargetIndexes {
 
 /** No command removes a synonym. */
 const canRevise = (before: IndexDefinition, after: IndexDefinition): boolean =>
-  hasSameEntries(before, after) &&
-  [...before.synonyms].every(([id, words]) => words.every((word) => after.synonyms.get(id)?.includes(word)));
+  hasSameEntries(before, after) && synonymsMissingFrom(after.synonyms, before.synonyms).length === 0;
 
 /** Returns the `indexes` that `others` lacks, or defines differently. */
 const lackingIn = (

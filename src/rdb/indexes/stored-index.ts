@@ -10,19 +10,22 @@
 //
 //   ECHO slotmesh:index LINE     stores the entry, whatever its version
 //   ECHO slotmesh:unindex NAME   removes the entry without a tombstone
+//   ECHO slotmesh:synonyms counter origin name group word...
+//                                adds words to a synonym group, and gives the entry this version
 //
 // Up to release 0.4.0, every index belongs to database 0. For another database, the field and the records therefore
 // have names that those releases ignore, and their text starts with the number of the database.
 //
 //   ECHO slotmesh:db-index DATABASE LINE
 //   ECHO slotmesh:db-unindex DATABASE NAME
+//   ECHO slotmesh:db-synonyms DATABASE counter origin name group word...
 import { bytesOf } from "../../resp/byte-text.ts";
 import { quoteIfNeeded, splitWords } from "../../resp/words.ts";
 import { keyText, RdbError, SkippableDataError } from "../errors.ts";
 
 const FIELD = "slotmesh-index";
 const DATABASE_FIELD = "slotmesh-db-index";
-const RECORD_PREFIX = /^slotmesh:(db-)?(un)?index /;
+const RECORD_PREFIX = /^slotmesh:(db-)?(index|unindex|synonyms) /;
 
 export interface StoredIndex {
   /** A staging database while an atomic slot migration imports the index. */
@@ -35,6 +38,8 @@ export interface StoredIndex {
 
 export type IndexChange =
   | { readonly type: "store"; readonly index: StoredIndex }
+  /** The `options` are the ID of a synonym group and its new words. */
+  | { readonly type: "addSynonyms"; readonly index: StoredIndex }
   | { readonly type: "remove"; readonly database: number; readonly name: string };
 
 /** Returns a list as FT.CREATE takes it, after its length. */
@@ -72,22 +77,25 @@ export function parseIndexField(name: string, value: string): StoredIndex | unde
 }
 
 export const databaseOfChange = (change: IndexChange): number =>
-  change.type === "store" ? change.index.database : change.database;
+  change.type === "remove" ? change.database : change.index.database;
+
+const VERBS = { store: "index", addSynonyms: "synonyms", remove: "unindex" } as const;
 
 export function formatIndexChange(change: IndexChange): string {
   const database = databaseOfChange(change);
-  const [verb, text] =
-    change.type === "store" ? ["index", formatIndex(change.index)] : ["unindex", quoteIfNeeded(change.name)];
+  const verb = VERBS[change.type];
+  const text = change.type === "remove" ? quoteIfNeeded(change.name) : formatIndex(change.index);
   return database === 0 ? `slotmesh:${verb} ${text}` : `slotmesh:db-${verb} ${database} ${text}`;
 }
 
 /** Returns undefined for any other control record. Throws RdbError. */
 export function parseIndexChange(record: string): IndexChange | undefined {
-  const [prefix, databaseMark, removalMark] = RECORD_PREFIX.exec(record) ?? [];
+  const [prefix, databaseMark, verb] = RECORD_PREFIX.exec(record) ?? [];
   if (prefix === undefined) return undefined;
   const rest = record.slice(prefix.length);
   const [text, database] = databaseMark === undefined ? [rest, 0] : splitDatabase(rest);
-  if (removalMark === undefined) return { type: "store", index: parseIndex(text, database) };
+  if (verb !== VERBS.remove)
+    return { type: verb === VERBS.store ? "store" : "addSynonyms", index: parseIndex(text, database) };
   const name = splitWords(text)?.[0];
   if (name === undefined) throw new RdbError("the name of a dropped search index is corrupt");
   return { type: "remove", database, name };

@@ -2,9 +2,8 @@
 import { ReplyError } from "../../resp/errors.ts";
 import { Cursor } from "./cursor.ts";
 import type { IndexDefinition } from "./model.ts";
-import { parseDefinition, validated } from "./parse.ts";
+import { parseDefinition, withSynonyms } from "./parse.ts";
 import { optionsAfter } from "./schema.ts";
-import { mergeSynonyms } from "./synonyms.ts";
 import { definitionWords, hasSameEntries } from "./words.ts";
 
 /**
@@ -35,8 +34,7 @@ export function parseSynonymUpdate(definition: IndexDefinition, words: readonly 
   const cursor = new Cursor(words);
   const id = cursor.word("the synonym group");
   cursor.accept("SKIPINITIALSCAN"); // synonyms never need a scan
-  const synonyms = mergeSynonyms([...definition.synonyms, [id, words.slice(cursor.position)]]);
-  return validated({ ...definition, synonyms });
+  return withSynonyms(definition, [id, words.slice(cursor.position)]);
 }
 
 /** True if the schema and the options equal those of `base`, apart from further fields. */

@@ -13,7 +13,7 @@ import {
 } from "./limits.ts";
 import { type IndexDefinition, STORAGE_HINTS } from "./model.ts";
 import { parseSchema } from "./schema.ts";
-import { mergeSynonyms } from "./synonyms.ts";
+import { mergeSynonyms, type SynonymList } from "./synonyms.ts";
 import { definitionWords } from "./words.ts";
 
 /** @param words the arguments of FT.CREATE, starting with the name of the index */
@@ -34,6 +34,13 @@ export function parseDefinition(words: readonly string[]): IndexDefinition {
 export const validated = (definition: IndexDefinition): IndexDefinition =>
   parseDefinition(definitionWords(definition));
 
+/** Returns the definition with further synonyms. Throws a ReplyError if it exceeds a limit. */
+export function withSynonyms(definition: IndexDefinition, list: SynonymList): IndexDefinition {
+  const extended = { ...definition, synonyms: mergeSynonyms([list], definition.synonyms) };
+  checkSize(definitionWords(extended));
+  return extended;
+}
+
 function checkSize(words: readonly string[]): void {
   if (words.reduce((bytes, word) => bytes + word.length, 0) > MAX_DEFINITION_BYTES)
     throw new ReplyError(`Index definition is limited to ${MAX_DEFINITION_BYTES} bytes`);
@@ -48,7 +55,7 @@ function parseOptions(cursor: Cursor): Omit<IndexDefinition, "name" | "fields"> 
   let filter: string | undefined, scoreField: string | undefined, languageField: string | undefined;
   let payloadField: string | undefined;
   let aliases = new Set<string>();
-  const synonyms: [id: string, words: string[]][] = [];
+  const synonyms: SynonymList[] = [];
   const flags = new Set<string>();
   for (;;) {
     cursor.refuse("INDEXALL");

@@ -13,7 +13,7 @@ import {
 } from "../../rdb/indexes/stored-index.ts";
 import { codecOf, type IndexLoader, type KeyspaceParts } from "../../rdb/keyspace-sink.ts";
 import type { CatalogEntry, Catalogs } from "../../search/catalog.ts";
-import { changesOfRediSearch, fromStored, toStored } from "../../search/stored.ts";
+import { addSynonyms, changesOfRediSearch, changeTo, fromStored, toStored } from "../../search/stored.ts";
 import type { Changes } from "../writes/changes.ts";
 
 export class StoredCatalog {
@@ -25,13 +25,11 @@ export class StoredCatalog {
     private readonly changes: Changes,
     private readonly keyspace: KeyspaceParts,
   ) {
-    catalogs.onChange((database, name, entry, source) => {
+    catalogs.onChange((database, name, entry, source, previous) => {
       if (database !== 0 && entry !== undefined) keyspace.onOtherDatabase?.();
       if (source !== "local") return;
       this.#log(
-        entry === undefined
-          ? { type: "remove", database, name }
-          : { type: "store", index: toStored(entry, database) },
+        entry === undefined ? { type: "remove", database, name } : changeTo(entry, previous, database),
       );
     });
   }
@@ -78,6 +76,7 @@ export class StoredCatalog {
   apply(change: IndexChange): void {
     const catalog = this.catalogs.of(checked(databaseOfChange(change)));
     if (change.type === "remove") catalog.forget(change.name, "replayed");
+    else if (change.type === "addSynonyms") addSynonyms(catalog, change.index);
     else catalog.put(fromStored(change.index), "replayed");
     this.#log(change); // for the AOF of a replica
   }

@@ -5,7 +5,7 @@
 // from a master or a file needs its memory. The entries of imported keys (hidden-slots.ts) wait for the import's
 // snapshot, and stop growing above `maxmemory`.
 import { IMPORTING_DATABASE } from "../../../assembly/abi.ts";
-import { isSameLineage, type Version } from "../../catalog/catalog.ts";
+import { isSameLineage } from "../../catalog/catalog.ts";
 import { slotRanges, slotsIn } from "../../cluster/bus/slot-bitmap.ts";
 import type { Keys } from "../../engine/keys.ts";
 import { importingDatabase } from "../../engine/keyspace/staging.ts";
@@ -57,7 +57,6 @@ export class IndexMaintenance {
   fields: readonly string[] = [];
   /** By `keyOf`. */
   readonly #indexes = new Map<string, LiveIndex>();
-  readonly #versions = new WeakMap<IndexDefinition, Version>();
   readonly #modified: ModifiedKeys;
   /** The entries of dropped and discarded indexes. */
   readonly #retired: EngineIndex[] = [];
@@ -65,7 +64,9 @@ export class IndexMaintenance {
 
   constructor(private readonly parts: MaintenanceParts) {
     this.#modified = new ModifiedKeys(parts.keys, this);
-    parts.catalogs.onChange((database, name, entry) => this.#setEntry(database, name, entry));
+    parts.catalogs.onChange((database, name, entry, _source, previous) =>
+      this.#setEntry(database, name, entry, previous),
+    );
     parts.feed.add(this.#modified);
     parts.feed.importedKeyChanged.on((database, key) => this.#modified.changed(database, key));
     parts.memory.ceiling.giveWay = (isUrgent) => this.#giveWayToData(isUrgent);
@@ -113,12 +114,11 @@ export class IndexMaintenance {
   }
 
   /** An index keeps its entries when only its aliases or synonyms change. */
-  #setEntry(database: number, name: string, entry: CatalogEntry | undefined): void {
+  #setEntry(database: number, name: string, entry?: CatalogEntry, previous?: CatalogEntry): void {
     if (entry?.definition === undefined) return this.#setDefinition(database, name, undefined);
     const { definition, version } = entry;
     const index = this.get(name, database);
-    const isRevision = index !== undefined && isSameLineage(this.#versions.get(index.definition)!, version);
-    this.#versions.set(definition, version);
+    const isRevision = index !== undefined && isSameLineage(previous!.version, version);
     if (isRevision && hasSameEntries(index.definition, definition)) index.definition = definition;
     else this.#setDefinition(database, name, definition);
   }

@@ -233,3 +233,21 @@ test("an import follows aliases and synonyms without creating an index again", a
   expect(await onFirst(cluster, "FT.ALIASLIST cars")).toEqual(["new"]);
   expect(await onFirst(cluster, "FT.SEARCH new van NOCONTENT")).toEqual([1, "c"]);
 });
+
+test("a restore never drops the index behind an alias that has the name of a copied index", async () => {
+  const file = await saveRdb(scope, single);
+  await onFirst(cluster, "FT.CREATE own SCHEMA t TEXT");
+  await onFirst(cluster, "FT.ALIASADD i own");
+  expect((await restoreFile(file, cluster)).warnings).toEqual([expect.stringContaining("FT.ALIASDEL")]);
+  await restoreFile(file, cluster, { replaces: true });
+  await untilClusterLists("own", "i");
+});
+
+test("an import follows the replacement of an index by an alias of the same name", async () => {
+  await onFirst(single, "FT.CREATE next SCHEMA n NUMERIC");
+  const following = new Following(single, cluster);
+  await following.copied();
+  await single.client.mustAll([["MULTI"], ["FT.DROPINDEX", "i"], ["FT.ALIASADD", "i", "next"], ["EXEC"]]);
+  expect(await following.finish()).toMatchObject({ warnings: [] });
+  expect(await onFirst(cluster, "FT.ALIASLIST next")).toEqual(["i"]);
+});

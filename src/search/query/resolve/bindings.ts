@@ -20,6 +20,8 @@ export class Bindings {
   readonly language: Language;
   readonly isStopWord: (word: string) => boolean;
   readonly #synonyms: Synonyms;
+  /** A query can repeat a word that is in thousands of groups. */
+  readonly #expansions = new Map<string, readonly string[]>();
   #synonymCount = 0;
   #sizeBytes = 0;
 
@@ -33,8 +35,9 @@ export class Bindings {
     this.#count(query);
   }
 
-  synonymsOf(word: string): string[] {
-    const words = synonymsOf(this.#synonyms, word);
+  synonymsOf(word: string): readonly string[] {
+    const words = this.#expansions.get(word) ?? synonymsOf(this.#synonyms, word);
+    this.#expansions.set(word, words);
     this.#synonymCount += words.length;
     if (this.#synonymCount > MAX_EXPANDED_SYNONYMS) throw overLimit(MAX_EXPANDED_SYNONYMS, "synonyms");
     return words;

@@ -4,7 +4,7 @@
 //   CLUSTER SYNCSLOTS BEGIN id source start end ...     +OK [highest pinned database] or an error; empty lines until then
 //   the keys as an RDB, then their changes as commands, and among these:
 //     ECHO slotmesh:select n                            the following commands belong to database n
-//     ECHO slotmesh:db-index, slotmesh:db-unindex       a pinned database's search index: see STORES_INDEXES
+//     ECHO slotmesh:db-index, db-unindex, db-synonyms   a pinned database's search index: see STORES_INDEXES
 //     CLUSTER SYNCSLOTS MARK n                          :n epoch, once the target and its replicas caught up;
 //                                                       +INDEXING lines while they index the keys for search
 //     CLUSTER SYNCSLOTS TAKE epoch [stream number]      +TAKEN epoch, -EPOCH (needs another one) or an error

@@ -124,7 +124,9 @@ export class SlotTarget {
     if (!this.#databases.includes(databaseOfChange(change))) throw new RdbError(FOREIGN_DATABASE);
     const database = importingDatabase(databaseOfChange(change));
     this.parts.storedCatalog.apply(
-      change.type === "store" ? { ...change, index: { ...change.index, database } } : { ...change, database },
+      change.type === "remove"
+        ? { ...change, database }
+        : { ...change, index: { ...change.index, database } },
     );
   }
 

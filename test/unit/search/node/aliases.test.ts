@@ -2,6 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import { revisionOf, supersedes, type Version } from "../../../../src/catalog/catalog.ts";
 import { fileScope } from "../../../support/cleanup.ts";
+import { readLog } from "../../../support/deferred.ts";
 import { lineClient } from "../../../support/line-client.ts";
 import type { Plain } from "../../../support/resp.ts";
 import { keysOf, type SearchNode, searchNode, valueIn } from "../../../support/search/bare-node.ts";
@@ -84,6 +85,13 @@ describe("an alias", () => {
     expect(live(server)).toEqual([]);
   });
 
+  test("moves in one unit of the log", () => {
+    const server = start();
+    const takeLog = readLog(server.node);
+    server.must("FT.ALIASUPDATE live j");
+    expect(String(takeLog())).toMatch(/MULTI.*slotmesh:index.*slotmesh:index.*EXEC/s);
+  });
+
   test("keeps its cursors when it moves and its former index is dropped", () => {
     const server = start();
     const [, id] = server.must("FT.AGGREGATE live * LOAD 1 t WITHCURSOR COUNT 1") as Plain[];
@@ -95,6 +103,8 @@ describe("an alias", () => {
   test.each([
     ["~* +@all -ft.create", "FT.ALIASUPDATE live j", /^-NOPERM/],
     ["~* +@all -@hash", "FT.SYNUPDATE i g x", /^-NOPERM/],
+    ["~* +@all -ft.dropindex", "FT.ALIASDEL live", /^-NOPERM/],
+    ["~* +@all -ft.dropindex +ft.dropindex|own", "FT.ALIASADD own j", /^-NOPERM/],
     ["~* +@read", "FT.ALIASDEL live", /^-NOPERM/],
     ["~b:* +@search", "FT.ALIASUPDATE live j", /^-NOPERM FT.ALIASUPDATE needs read and write access/],
     ["~b:* +@search", "FT.SYNUPDATE live g x", /^-NOPERM FT.SYNUPDATE needs read and write access/],
@@ -126,6 +136,20 @@ describe("synonyms", () => {
     expect(server.find("small child")).toEqual(["a:3"]);
     expect(server.find('\\"small child\\"')).toEqual([]);
     expect(server.must("FT.SEARCH i child VERBATIM NOCONTENT")).toEqual([1, "a:2"]);
+  });
+
+  test.each([0, 1])("grow the log of database %d only by the new words", (database) => {
+    const [server, replica] = [searchNode(scope), searchNode(scope)];
+    const takeLog = readLog(server.node);
+    server.must(`SELECT ${database}; FT.CREATE i SCHEMA t TEXT`);
+    for (let n = 0; n < 100; n++) server.must(`FT.SYNUPDATE i g${n % 10} "Word ${n}" skipinitialscan`);
+    const records = String(takeLog()).match(/slotmesh:.*/g)!;
+    expect(Math.max(...records.map(({ length }) => length))).toBeLessThan(200);
+    for (const record of records) replica.node.layers.persistence.storedCatalog.replay(record);
+    const [ours, theirs] = [server, replica].map(({ node }) =>
+      node.layers.base.catalogs.of(database).entries(),
+    );
+    expect(theirs).toEqual(ours!);
   });
 
   test("have a limit in an index and in a query", () => {

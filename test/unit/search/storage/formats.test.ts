@@ -6,6 +6,7 @@ import { RdbError } from "../../../../src/rdb/errors.ts";
 import {
   formatIndexChange,
   formatIndexField,
+  parseIndex,
   parseIndexChange,
   parseIndexField,
 } from "../../../../src/rdb/indexes/stored-index.ts";
@@ -249,3 +250,10 @@ test("a damaged definition is refused, or loads in a form that can be stored", (
       attempt(() => [decodeEntry(byteText(damage(random, Buffer.from(random.pick(lines))))).definition]);
     }
   }));
+
+test("a copy gives an alias only to the index that the source finds by it", () => {
+  const indexes = new SourceIndexes(false);
+  for (const line of ["2 a new ALIASES 1 live SCHEMA t TEXT", "1 a old ALIASES 2 live new SCHEMA t TEXT"])
+    indexes.add(parseIndex(line, 0));
+  expect(indexes.copied().map(({ definition }) => definition.aliases)).toEqual([["live"], []]);
+});

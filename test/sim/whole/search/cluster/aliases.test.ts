@@ -1,5 +1,6 @@
 // Aliases, synonyms and SKIPINITIALSCAN in a cluster.
 import { expect } from "bun:test";
+import { readLog } from "../../../../support/deferred.ts";
 import type { Plain } from "../../../../support/resp.ts";
 import { keysOf } from "../../../../support/search/bare-node.ts";
 import type { Cluster } from "../../cluster.ts";
@@ -80,6 +81,50 @@ scenario("concurrent changes leave an alias on one index, and lose no synonym", 
   }
   expect(await run(servers[1]!, "FT.SYNDUMP g0")).toHaveLength(2 * 30);
 });
+
+/** Runs two commands on two masters, the second one `delayMs` later. The delay can be negative. */
+function race(cluster: Cluster, delayMs: number, ...lines: [string, string]): Promise<Plain[]> {
+  const { sim } = cluster;
+  const masters = sim.random.shuffle(mastersOf(cluster));
+  const delays = [Math.max(0, -delayMs), Math.max(0, delayMs)];
+  return Promise.all(lines.map((line, n) => sim.sleep(delays[n]!).then(() => attempt(masters[n]!, line))));
+}
+
+scenario("an alias and an index never get the same name", async (sim) => {
+  const cluster = await startWithIndex(sim);
+  for (let n = 0; n < 16; n++) {
+    const lines = [`FT.ALIASADD x${n} i`, `FT.CREATE x${n} SCHEMA n NUMERIC`] as const;
+    expect([
+      ["OK", "-Index already exists"],
+      ["-Alias conflicts with an existing index name", "OK"],
+    ] as Plain[]).toContainEqual(await race(cluster, n / 4 - 2, ...lines));
+  }
+});
+
+scenario("a switch that fails because its target is dropped leaves the alias in place", async (sim) => {
+  const cluster = await startWithIndex(sim);
+  const [master] = mastersOf(cluster);
+  for (let g = 0; g < 32; g++) {
+    await runLines(master, "FT.ALIASUPDATE live i", create(g));
+    const [switched] = await race(cluster, g / 8 - 2, `FT.ALIASUPDATE live g${g}`, `FT.DROPINDEX g${g}`);
+    expect(holdersOn(master)).toEqual(switched === "OK" ? [] : ["i"]);
+  }
+});
+
+scenario(
+  "the log of every node has a switch as one unit, and only the new words of FT.SYNUPDATE",
+  async (sim) => {
+    const cluster = await startWithIndex(sim, { replicas: 1 });
+    const [master, other] = mastersOf(cluster);
+    await runLines(master, create(0), "FT.ALIASADD live i", "FT.SYNUPDATE i g first");
+    const takeLog = readLog(other.node!);
+    await runLines(master, "FT.SYNUPDATE i g second", "FT.ALIASUPDATE live g0");
+    expect(String(takeLog())).toMatch(/slotmesh:synonyms \S+ \S+ i g second.*MULTI.*index.*index.*EXEC/s);
+    await cluster.untilHealthy();
+    for (const { node } of cluster.servers)
+      expect(node!.layers.base.catalog.get("i")).toEqual(master.node!.layers.base.catalog.get("i"));
+  },
+);
 
 scenario("a replica that has missed a switch uses the new index and its synonyms", async (sim) => {
   const cluster = await startWithIndex(sim, { replicas: 1, directives: { "cluster-node-timeout": 5000 } });
