@@ -1,4 +1,5 @@
 // The values in the rows of an aggregation, and their conversions. All strings are byte strings (resp/byte-text.ts).
+import { MAX_RESULT_BYTES, RESULTS_TOO_LARGE } from "../../engine/search/errors.ts";
 import { formatValue, parseNumeric } from "../analysis/numbers.ts";
 
 export type Value = number | string | null | readonly Value[];
@@ -49,8 +50,13 @@ export const isTrue = (value: Value): boolean =>
 /** No byte string contains these characters. */
 const [OPEN, CLOSE, NUMBER, STRING, NULL] = "\u0100\u0101\u0102\u0103\u0104";
 
-/** Returns a key of a Map that only equal values share. */
-export const mapKeyOf = (value: Value): number | string | null => (isArray(value) ? encoded(value) : value);
+/** Returns a key of a Map that only equal values share. Throws a ReplyError if no result could contain the value. */
+export function mapKeyOf(value: Value): number | string | null {
+  if (!isArray(value)) return value;
+  // The items can be one shared string, so the key can be much larger than the memory that the value uses.
+  if (sizeOf(value) > MAX_RESULT_BYTES) throw RESULTS_TOO_LARGE;
+  return encoded(value);
+}
 
 function encoded(value: Value): string {
   if (isArray(value)) return OPEN + value.map(encoded).join("") + CLOSE;

@@ -28,7 +28,11 @@ export class Groups {
   add(row: Row): void {
     const { keys, operands } = this.step;
     let work = 0;
-    for (let i = 0; i < operands.length; i++) work += sizeOf(row[operands[i]!]);
+    for (let i = 0; i < operands.length; i++) {
+      const bytes = sizeOf(row[operands[i]!]);
+      this.resources.budget.work(bytes); // thousands of operands can be the same long array
+      work += bytes;
+    }
     // With at most one property, a known group is one lookup away. An array is never a key of the map.
     const value = keys.length === 1 ? (row[keys[0]!] ?? null) : null;
     const group = keys.length <= 1 ? this.#groups.get(value) : undefined;

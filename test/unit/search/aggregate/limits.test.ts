@@ -1,16 +1,22 @@
 // Tests the limits of an aggregation, and that a failure in the middle of a scan frees the engine's memory.
 import { beforeAll, describe, expect, test } from "bun:test";
-import { MAX_RESULT_BYTES } from "../../../../src/engine/search/errors.ts";
+import {
+  MAX_RESULT_BYTES,
+  RESULTS_TOO_LARGE,
+  SEARCH_TIMED_OUT,
+} from "../../../../src/engine/search/errors.ts";
 import { ReplyError } from "../../../../src/resp/errors.ts";
 import * as limits from "../../../../src/search/aggregate/limits.ts";
 import { Groups } from "../../../../src/search/aggregate/run/groups.ts";
 import { TopRows } from "../../../../src/search/aggregate/run/top-rows.ts";
+import { mapKeyOf } from "../../../../src/search/aggregate/values.ts";
 import {
   MAX_ARGUMENTS,
   MAX_LISTED_FIELDS,
   MAX_NAME_BYTES,
   MAX_RESULTS,
 } from "../../../../src/search/query/limits.ts";
+import { Budget } from "../../../../src/search/results/budget.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { longTest } from "../../../support/repetitions.ts";
 import type { Plain } from "../../../support/resp.ts";
@@ -146,4 +152,24 @@ test.each([
   expect(printTable(full.ask(COUNT))).toBe(`1 | c ${DOCUMENTS}`);
   const [, id] = full.must("FT.AGGREGATE i * LOAD * SORTBY 1 @n WITHCURSOR COUNT 1") as number[];
   expect(full.ask(`FT.CURSOR READ i ${id}`)).toEqual([[1, ["n", "2"]], id!]);
+});
+
+test("values that exceed the size of a result are refused before they are joined into a key", () => {
+  const values = Array.from({ length: 5 }, () => "").fill("x".repeat(MAX_RESULT_BYTES / 4));
+  expect(() => void mapKeyOf(values)).toThrow(RESULTS_TOO_LARGE);
+});
+
+test("the timeout applies between the operands of one row", () => {
+  const list = Array.from({ length: 10_000 }, () => "a");
+  let reads = 0;
+  const row = Object.defineProperty([], 1, { get: () => (reads++, list) });
+  const step = {
+    kind: "group",
+    keys: [],
+    reducers: [],
+    operands: Array.from({ length: 100 }, () => 1),
+  } as const;
+  const groups = new Groups(step, { ...untimedResources(), budget: new Budget(() => true) });
+  expect(() => groups.add(row)).toThrow(SEARCH_TIMED_OUT);
+  expect(reads).toBe(1);
 });
