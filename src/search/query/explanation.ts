@@ -24,9 +24,28 @@ export interface QueryNode {
 
 const INDENT = "  ";
 
-/** A client's text must not look like the end of a line or of a node. */
-const escaped = (text: string): string =>
-  text.replace(/[^ -[\]-z|~\x80-\xff]/g, (byte) => `\\x${byte.charCodeAt(0).toString(16).padStart(2, "0")}`);
+function checkSize(bytes: number): void {
+  if (bytes > MAX_EXPLANATION_BYTES) throw overLimit(MAX_EXPLANATION_BYTES, "bytes in its explanation");
+}
+
+/** A client's text must not look like the end of a line or of a node. Escaping is slow, so the size is checked first. */
+function escaped(text: string): string {
+  checkSize(text.length);
+  return text.replace(
+    /[^ -[\]-z|~\x80-\xff]/g,
+    (byte) => `\\x${byte.charCodeAt(0).toString(16).padStart(2, "0")}`,
+  );
+}
+
+/** Escapes no more texts than fit in an explanation. */
+function escapedLines(texts: readonly string[]): string[] {
+  let bytes = 0;
+  return texts.map((text) => {
+    const line = escaped(text);
+    checkSize((bytes += line.length));
+    return line;
+  });
+}
 
 const decimal = (value: number): string =>
   Number.isFinite(value) ? value.toFixed(6) : value < 0 ? "-inf" : "inf";
@@ -86,7 +105,7 @@ function nodeOf(filter: Filter, definition: IndexDefinition, visit: (child: Filt
     case "within":
       return { type: "VECTOR", head: `VECTOR {Vectors within distance ${filter.distance} in @${name}}` };
     case "keys":
-      return { type: "ID-LIST", head: "IDS {", children: filter.keys.map(escaped) };
+      return { type: "ID-LIST", head: "IDS {", children: escapedLines(filter.keys) };
     case "and":
     case "or": {
       const type = filter.kind === "and" ? "INTERSECT" : "UNION";
@@ -109,7 +128,7 @@ export function explain(definition: IndexDefinition, { filter, nearest }: Scan):
     const node = nodeOf(each, definition, (child) => visit(child, depth + 1));
     for (const line of [node.head, ...(node.children ?? [])])
       bytes += depth * INDENT.length + (typeof line === "string" ? line.length : 0);
-    if (bytes > MAX_EXPLANATION_BYTES) throw overLimit(MAX_EXPLANATION_BYTES, "bytes in its explanation");
+    checkSize(bytes);
     return { ...node, tail: attributesText(each) };
   };
   if (nearest === undefined) return visit(filter, 0);

@@ -1,5 +1,9 @@
 // Tests FT.EXPLAIN and FT.EXPLAINCLI on one node.
 import { beforeAll, expect, test } from "bun:test";
+import { parseDefinition } from "../../../../src/search/definition/parse.ts";
+import { explain } from "../../../../src/search/query/explanation.ts";
+import { MAX_EXPLANATION_BYTES } from "../../../../src/search/query/limits.ts";
+import { parseSearch } from "../../../../src/search/query/parse.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { lineClient } from "../../../support/line-client.ts";
 import { Peer } from "../../../support/node.ts";
@@ -49,9 +53,17 @@ test("a client's text cannot end a line or a node", () => {
 test("the repeated name of a field cannot make the text huge", () => {
   const name = "f".repeat(4000);
   must(`FT.CREATE long SCHEMA ${name} TEXT other TEXT`);
-  const explain = (count: number) => ask(`FT.EXPLAINCLI long @${name}:(${"x|".repeat(count)}x) VERBATIM`);
-  expect(explain(1000)).toHaveLength(1004);
-  expect(explain(1100)).toEndWith("bytes in its explanation");
+  const linesFor = (count: number) => ask(`FT.EXPLAINCLI long @${name}:(${"x|".repeat(count)}x) VERBATIM`);
+  expect(linesFor(1000)).toHaveLength(1004);
+  expect(linesFor(1100)).toEndWith("bytes in its explanation");
+});
+
+test("INKEYS is escaped only up to the limit", () => {
+  const definition = parseDefinition(["i", "SCHEMA", "t", "TEXT"]);
+  const key = "k".repeat(MAX_EXPLANATION_BYTES);
+  const keys = Object.defineProperty([key, key], 2, { get: () => expect.unreachable() });
+  const scan = { ...parseSearch(definition, ["*"]), filter: { kind: "keys", keys } } as const;
+  expect(() => explain(definition, scan)).toThrow("bytes in its explanation");
 });
 
 test("errors and permissions are those of a search", () => {

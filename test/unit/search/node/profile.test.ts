@@ -80,5 +80,5 @@ test.each([
   ["i INFO QUERY *", "-No `SEARCH`"],
   ["i SEARCH * NOCONTENT", "-The QUERY keyword is expected"],
   ["j SEARCH QUERY *", "-j: no such index"],
-  ["i AGGREGATE QUERY * LOAD 1 @t APPLY @t*2 AS x", "-"],
+  ["i AGGREGATE QUERY * LOAD 1 @t APPLY @t*2 AS x", "-Could not convert value to a number"],
 ])("FT.PROFILE %s is an error", (words, error) => expect(ask(`FT.PROFILE ${words}`)).toStartWith(error));
