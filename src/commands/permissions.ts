@@ -16,6 +16,8 @@ export interface Denial {
   readonly reason: "database" | "command" | "key" | "channel";
   /** Index of the denied key, channel or database. 0 if no argument names it, and for a command. */
   readonly index: number;
+  /** The full name of the denied command, if the request's command only wraps it. */
+  readonly wrapped?: string;
 }
 
 const DATABASE_DENIED: Denial = { reason: "database", index: 0 };
@@ -132,7 +134,8 @@ export class PermissionCheck {
     const isAlwaysAllowed = (this.table.flags[row.id]! & flagBit.no_auth) !== 0;
     if (!isAlwaysAllowed && !allowsCommand(selector, row.id, args)) return COMMAND_DENIED;
     const wrapped = wrappedRow(this.table, row, args);
-    if (wrapped !== undefined && !allowsCommand(selector, wrapped.id, args)) return COMMAND_DENIED;
+    if (wrapped !== undefined && !allowsCommand(selector, wrapped.id, args))
+      return { ...COMMAND_DENIED, wrapped: wrapped.fullName };
     if (row.command.needsAllKeys === true && !selector.keys.includes("*", READ_WRITE)) return ALL_KEYS_DENIED;
     const found = this.#keys;
     for (let n = 0; n < found.count; n++) {

@@ -10,17 +10,19 @@ import type { Denial } from "../permissions.ts";
 const DATABASE_DENIED = "No permissions to access database";
 
 /** The wording of Redis 8, for clients and scripts. */
-export function denialText({ reason }: Denial, { fullName }: Row, userName: string): string {
+export function denialText({ reason, wrapped }: Denial, { fullName }: Row, userName: string): string {
   if (reason === "database") return DATABASE_DENIED;
   return reason === "command"
-    ? `User ${userName} has no permissions to run the '${fullName}' command`
+    ? `User ${userName} has no permissions to run the '${wrapped ?? fullName}' command`
     : `No permissions to access a ${reason}`;
 }
 
-export function requestDenied({ reason }: Denial, { fullName }: Row): ReplyError {
+export function requestDenied({ reason, wrapped }: Denial, { fullName }: Row): ReplyError {
   if (reason === "database") return new ReplyError(`NOPERM ${DATABASE_DENIED}`);
   const action =
-    reason === "command" ? `run the '${fullName}' command` : `access one of the ${reason}s used as arguments`;
+    reason === "command"
+      ? `run the '${wrapped ?? fullName}' command`
+      : `access one of the ${reason}s used as arguments`;
   return new ReplyError(`NOPERM this user has no permissions to ${action}`);
 }
 
@@ -53,7 +55,7 @@ export const sortPatternDenied = (option: "BY" | "GET"): ReplyError =>
   new ReplyError(`ERR ${option} option of SORT denied due to insufficient ACL permissions.`);
 
 /** Returns the name of the denied command, key, channel or database. */
-export function deniedName({ reason, index }: Denial, { fullName }: Row, args: Args): string {
-  if (reason === "command" || (reason === "database" && index === 0)) return fullName;
+export function deniedName({ reason, index, wrapped }: Denial, { fullName }: Row, args: Args): string {
+  if (reason === "command" || (reason === "database" && index === 0)) return wrapped ?? fullName;
   return index === 0 ? "*" : byteText(args.view(index).subarray(0, MAX_LOGGED_NAME_BYTES));
 }

@@ -51,6 +51,15 @@ test.each([
   expect(["GET TIMEOUT", "SET TIMEOUT 1"].map(isAllowed)).toEqual(expected);
 });
 
+test("a denial names the command that the user lacks", () => {
+  must("ACL SETUSER u reset on nopass +@all -config|set -ft.search; ACL LOG RESET");
+  const client = lineClient(node);
+  expect(client.ask("AUTH u any; FT.CONFIG SET TIMEOUT 1")).toContain("'config|set' command");
+  expect(must("ACL LOG 1")).toEqual([expect.arrayContaining(["config|set"])]);
+  expect(client.ask("FT.PROFILE i SEARCH QUERY *")).toContain("'ft.search' command");
+  expect(must("ACL DRYRUN u FT.CONFIG SET TIMEOUT 1")).toContain("'config|set' command");
+});
+
 const renamed = searchNode(fileScope(), { "rename-command": "CONFIG SECRET" });
 
 test("FT.CONFIG is no way around rename-command", () => {
