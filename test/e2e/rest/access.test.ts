@@ -152,7 +152,8 @@ test("of the commands without keys, a read-only token may run only those listed 
       .toSorted()
       .join(" "),
   ).toBe(
-    "client|setinfo dbsize echo ft._list ft.aggregate ft.aliaslist ft.cursor ft.hybrid ft.info ft.search ft.syndump ft.tagvals keys lolwut ping randomkey scan script|exists time " +
+    "client|setinfo dbsize echo ft._list ft.aggregate ft.aliaslist ft.cursor ft.explain ft.explaincli ft.hybrid ft.info " +
+      "ft.profile ft.search ft.syndump ft.tagvals keys lolwut ping randomkey scan script|exists time " +
       "ts.mget ts.mrange ts.mrevrange ts.queryindex ts.querylabels",
   );
 });
