@@ -21,6 +21,7 @@ test.each([
   "lua-enable-deprecated-api yes",
   "loadmodule /usr/lib/redis/modules/rejson.so",
   "search-workers 4",
+  "search-enable-unstable-features yes",
 ])("%s gives a warning, and CONFIG REWRITE keeps it", (line) => {
   const config = fromFile(line);
   expect(config.ignoredDirectiveWarnings()).toEqual([expect.stringContaining(`'${line.split(" ")[0]}'`)]);
@@ -32,6 +33,11 @@ test.each([
   ["bf-error-rate", "0.1 0.2", "0.01"],
   ["bf-initial-size", '""', "100"],
   ["search-timeout", "-1", "5000"],
+  ["search-default-dialect", "3", "1"],
+  ["search-default-dialect", "4", "1"],
+  ["search-default-dialect", "two", "1"],
+  ["search-default-dialect", "2 2", "1"],
+  ["search-enable-unstable-features", "true", "no"],
   ["bf-expansion-factor", "32769", "2"],
 ])("the line %s %s gives a warning, and CONFIG SET refuses its value", (name, value, initial) => {
   const config = fromFile(`${name} ${value}`);
