@@ -9,6 +9,7 @@ import type { Bindings } from "./bindings.ts";
 import { combine } from "./combine.ts";
 import { commonFields } from "./fields.ts";
 import { checkedFields } from "./hints.ts";
+import { withProximity } from "./restrictions.ts";
 import { textFilter, type TextScope } from "./text.ts";
 import { missingFilter, valueFilter } from "./values.ts";
 import { vectorRangeFilter } from "./vectors.ts";
@@ -43,7 +44,9 @@ export class FilterBuilder {
           scope.fields,
           checkedFields(bindings.hints, bindings.textFields(expression.fields)),
         );
-        return this.build(expression.child, { ...scope, fields, isNamed: true });
+        const child = this.build(expression.child, { ...scope, fields, isNamed: true });
+        // With a slop of its own, the group stays one operand of an intersection around it.
+        return child && withProximity(child, bindings.options);
       }
       case "attributed":
         return this.#attributed(expression, scope);

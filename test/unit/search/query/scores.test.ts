@@ -98,6 +98,11 @@ test("a slop counts through the fields, and 100 words between the values of an a
   expect([99, 100].map((slop) => found(node, `"x y" SLOP ${slop}`))).toEqual(["", "j"]);
 });
 
+test("each field's group of words has the slop to itself", () => {
+  const node = nodeWith("t TEXT u TEXT", 't "w q x" u "y q z"', 't "w q q x" u "y z"', 't "w x q q" u "y z"');
+  expect(found(node, '"@t:(w x) @u:(y z)" SLOP 1 DIALECT 2')).toBe("0");
+});
+
 test("the work of a slop grows linearly with a document's repeated or similar words", () => {
   const similar = Array.from({ length: 40_000 }, (_, n) => `ab${n} q y q`).join(" ");
   const node = texts("x q y q ".repeat(100_000), similar);
