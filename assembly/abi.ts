@@ -753,8 +753,6 @@ export const ORDER_BY_SCORE = 0;
 export const ORDER_BY_DISTANCE = 1;
 export const ORDER_BY_FIELD = 2;
 export const ORDER_NONE = 3;
-/** The hits are the filter's terms, and their scores are the numbers of documents that contain them. */
-export const ORDER_TERMS = 4;
 /** The scorers from DISMAX on use no statistics. */
 export const SCORER_BM25STD = 0;
 export const SCORER_BM25STD_TANH = 1;

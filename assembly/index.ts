@@ -285,6 +285,7 @@ export {
   searchRun,
   searchSortValue,
   searchTags,
+  searchTermCounts,
 } from "./search/exports";
 export { geohashOf as searchGeohash } from "./search/query/spans";
 export { searchDocumentCount, searchFieldBytes, searchStats, searchTotalLength } from "./search/stats";

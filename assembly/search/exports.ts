@@ -5,7 +5,7 @@ import { Bytes } from "../base/bytes";
 import { Scratch } from "../heap/scratch";
 import { Item } from "../table/item";
 import { countCells } from "../tree/tree";
-import { RESULTS, RUN, execute } from "./query/execute";
+import { RESULTS, RUN, countTerms, execute } from "./query/execute";
 import { Request } from "./query/run";
 import { listTags } from "./query/tags";
 import { Cursor } from "./store/cursor";
@@ -167,20 +167,25 @@ export function searchRemoveSlots(handle: u32, from: u32, budget: u32): u32 {
  * list of hits up to the end of the page. Call `searchEnd` after reading it.
  */
 export function searchRun(handle: u32): i32 {
-  const total = execute(indexOf(handle), changetype<Request>(INPUT.start));
-  INPUT.clear();
-  store<u32>(STATE_RESULT_PTR, <u32>RESULTS.hits.start);
-  store<u32>(STATE_RESULT_LENGTH, RESULTS.hits.length);
-  return total;
+  return publish(execute(indexOf(handle), changetype<Request>(INPUT.start)));
 }
 
 /** Like `searchRun`, but the result lists the items of the tags that the filter selects (query/tags.ts). */
 export function searchTags(handle: u32): i32 {
-  const failure = listTags(RUN, indexOf(handle), changetype<Request>(INPUT.start), RESULTS.hits);
+  return publish(listTags(RUN, indexOf(handle), changetype<Request>(INPUT.start), RESULTS.hits));
+}
+
+/** Like `searchRun`, but the result has a TermCount for each term of the filter (query/statistics.ts). */
+export function searchTermCounts(handle: u32): i32 {
+  return publish(countTerms(indexOf(handle), changetype<Request>(INPUT.start)));
+}
+
+/** Frees a request's input, and passes its result to the host. Returns `outcome`. */
+function publish(outcome: i32): i32 {
   INPUT.clear();
   store<u32>(STATE_RESULT_PTR, <u32>RESULTS.hits.start);
   store<u32>(STATE_RESULT_LENGTH, RESULTS.hits.length);
-  return failure;
+  return outcome;
 }
 
 /** Returns the address of a field's sort value in the record of a hit, or 0. */

@@ -6,7 +6,6 @@ import {
   ORDER_BY_FIELD,
   ORDER_BY_SCORE,
   ORDER_NONE,
-  ORDER_TERMS,
   SEARCH_OVERDUE,
   SEARCH_TEXT_FLAG,
 } from "../../abi";
@@ -26,7 +25,7 @@ import { Hit, Ranking } from "./ranking";
 import { Request, Run } from "./run";
 import { NO_MATCH, documentScore, penalizesDistance } from "./scorers";
 import { clearSpans } from "./spans";
-import { clearTerms, visitTerms } from "./terms";
+import { clearTerms, listTermCounts } from "./terms";
 
 /** After `execute`: the results up to the end of the page. Those of the page are in order. */
 export const RESULTS = Ranking.over(
@@ -44,12 +43,9 @@ export function execute(index: SearchIndex, request: Request): i32 {
   run.begin(index, request);
   RESULTS.begin(request.limit == 0 ? 0 : request.offset + request.limit, request.isDescending != 0);
   plan(run, request.filter());
-  if (request.order == ORDER_TERMS) visitTerms(run, addTerm);
-  else {
-    if (run.failure == 0) collect(run);
-    if (!isStreamed(request)) RESULTS.sort(run, request.offset);
-    completePage(run);
-  }
+  if (run.failure == 0) collect(run);
+  if (!isStreamed(request)) RESULTS.sort(run, request.offset);
+  completePage(run);
   clearProximity();
   clearTerms();
   clearSpans();
@@ -57,10 +53,16 @@ export function execute(index: SearchIndex, request: Request): i32 {
   return run.failure != 0 ? run.failure : <i32>run.total;
 }
 
-function addTerm(run: Run, item: usize, containing: u32): void {
-  OFFERED.item = item;
-  OFFERED.score = containing;
-  RESULTS.append(run, OFFERED);
+/**
+ * Counts the documents with each term of a filter that has no other conditions, and lists the counts in place of the
+ * hits. Returns 0, or the SEARCH_ constant for which the request failed.
+ */
+export function countTerms(index: SearchIndex, request: Request): i32 {
+  RUN.begin(index, request);
+  plan(RUN, request.filter());
+  listTermCounts(RUN, RESULTS.hits);
+  clearTerms();
+  return RUN.failure;
 }
 
 /**

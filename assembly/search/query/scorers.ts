@@ -78,7 +78,7 @@ export function documentScore(run: Run, sum: f64, document: Document): f64 {
     case SCORER_DOCSCORE:
       return document.score;
     case SCORER_HAMMING:
-      return 0; // it compares payloads, and no document has one
+      return 0; // it compares payloads, and the host refuses a query for which both exist
     default:
       return product;
   }

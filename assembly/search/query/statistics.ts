@@ -1,9 +1,39 @@
 // The figures of a whole cluster, which replace those of the index in a score. The host encodes them
 // (src/engine/search/query.ts):
 //
-//   | Statistics | `terms` offsets from its start, in the order of the terms | containing u32 | length u32 | term | …
-import { compare } from "../../base/bytes";
+//   | Statistics | TermCount | TermCount | …      in ascending order of the hashes
+import { xxh3 } from "../../base/xxh3";
+import { Scratch } from "../../heap/scratch";
 import { Item } from "../../table/item";
+
+/** Nodes identify a term by a hash without a seed, so the size of their messages does not depend on the term's length. */
+export function hashOfTerm(item: usize): u64 {
+  return xxh3(Item.key(item), Item.keyLength(item));
+}
+
+/** The host adds these records (src/search/cluster/statistics.ts). */
+@unmanaged
+export class TermCount {
+  hash: u64;
+  /** The number of documents that contain the term. */
+  containing: u32;
+
+  @inline isAfter(other: TermCount): bool {
+    return this.hash > other.hash;
+  }
+}
+
+/** Keeps one TermCount for each hash of a sorted list. Several patterns can match the same term. */
+export function removeRepeatedTerms(list: Scratch): void {
+  const size = offsetof<TermCount>();
+  let end = list.start;
+  for (let at = list.start; at < list.end(); at += size) {
+    if (end > list.start && !changetype<TermCount>(at).isAfter(changetype<TermCount>(end - size))) continue;
+    memory.copy(end, at, size);
+    end += size;
+  }
+  list.length = <u32>(end - list.start);
+}
 
 @unmanaged
 export class Statistics {
@@ -13,13 +43,13 @@ export class Statistics {
 
   /** Returns the number of documents that contain the term in an item. The list omits terms of one document, and new ones. */
   containing(item: usize): u32 {
-    const start = changetype<usize>(this);
+    const hash = hashOfTerm(item);
+    const list = changetype<usize>(this) + offsetof<Statistics>();
     for (let low: u32 = 0, high = this.terms; low < high;) {
       const middle = (low + high) >> 1;
-      const entry = start + load<u32>(start + (middle << 2), offsetof<Statistics>());
-      const order = compare(entry + 8, load<u32>(entry, 4), Item.key(item), Item.keyLength(item));
-      if (order == 0) return load<u32>(entry);
-      if (order < 0) low = middle + 1;
+      const entry = changetype<TermCount>(list + middle * offsetof<TermCount>());
+      if (entry.hash == hash) return entry.containing;
+      if (entry.hash < hash) low = middle + 1;
       else high = middle;
     }
     return 1;

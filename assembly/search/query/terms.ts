@@ -24,6 +24,7 @@ import { matchesPattern } from "./patterns";
 import { countPermitted } from "./permissions";
 import { Run } from "./run";
 import { NO_MATCH, frequencyOf, inverseFrequency, termScore, usesStatistics } from "./scorers";
+import { TermCount, hashOfTerm, removeRepeatedTerms } from "./statistics";
 
 @unmanaged
 export class Term {
@@ -125,13 +126,20 @@ function countContaining(run: Run, id: u32): u32 {
   return min(statistics.containing(run.index.dictionary().postings(id).item), run.documents);
 }
 
-/** Passes each term of the planned filter to `visit`: its item, and the number of documents that contain it. */
-export function visitTerms(run: Run, visit: (run: Run, item: usize, containing: u32) => void): void {
-  for (let at = TERMS.start; at < TERMS.end() && run.spend(1); at += offsetof<Term>()) {
+/** Fills an empty list with a TermCount for each term of the planned filter, sorted by hash. */
+export function listTermCounts(run: Run, list: Scratch): void {
+  for (let at = TERMS.start; at < TERMS.end() && run.spend(16); at += offsetof<Term>()) {
     const id = changetype<Term>(at).id;
     const containing = countContaining(run, id);
-    if (containing != 0) visit(run, run.index.dictionary().postings(id).item, containing);
+    const address: usize = containing == 0 ? 0 : run.extend(list, offsetof<TermCount>());
+    if (address == 0) continue;
+    changetype<TermCount>(address).hash = hashOfTerm(run.index.dictionary().postings(id).item);
+    changetype<TermCount>(address).containing = containing;
   }
+  if (list.length > SPARE.length) run.extend(SPARE, list.length - SPARE.length);
+  if (run.failure != 0) return;
+  mergeSort<TermCount>(list.start, SPARE.start, list.length / offsetof<TermCount>());
+  removeRepeatedTerms(list);
 }
 
 /** Returns the `data` of a term that both a node and a record have, or 0. `index` counts in the shorter of their lists. */

@@ -21,7 +21,7 @@ import type {
   Visibility,
 } from "./model.ts";
 import { hasScores, usesStatistics } from "./model.ts";
-import { encodeQuery, type EngineQuery, type QueryContext } from "./query.ts";
+import { encodeQuery, type QueryContext } from "./query.ts";
 
 const NO_ID = -1;
 const MAX_U32 = 0xffff_ffff;
@@ -211,23 +211,31 @@ export class EngineIndex {
     return slots?.map((bits, i) => ~bits | (hidden?.[i] ?? 0)) ?? hidden;
   }
 
-  /** Counts the visible documents, and those with each term of a filter. With `slots`, it tests every document. */
+  /**
+   * Counts the visible documents, and those with each term of a filter. With `slots`, it tests every document.
+   * @param filter must have no ranges, circles or vectors
+   */
   statistics(filter: Filter, visibility: Visibility, isOverdue: () => boolean): Statistics {
     const permitted = this.#corpusOf(visibility, isOverdue);
-    const hiddenSlots = this.#invisibleSlots(visibility);
-    const query = { ...COUNT_ALL, filter, order: { by: "terms" } } as const;
-    const read = (): Hits["hits"] => readHits(this.memory, COUNT_ALL, isOverdue);
-    const hits = this.#run(query, visibility, { permitted, hiddenSlots }, isOverdue, read);
-    return { ...permitted, terms: new Map(hits.map(({ key, score }) => [key, score])) };
+    const context = { permitted, hiddenSlots: this.#invisibleSlots(visibility) };
+    const read = (): Uint32Array => {
+      const { ptr, length } = this.memory.result();
+      return new Uint32Array(this.memory.bytes.slice(ptr, ptr + length).buffer);
+    };
+    const query = { ...COUNT_ALL, filter };
+    return {
+      ...permitted,
+      terms: this.#run(query, visibility, context, isOverdue, read, "searchTermCounts"),
+    };
   }
 
   #run<T>(
-    query: EngineQuery,
+    query: Scan,
     visibility: Visibility,
     context: QueryContext,
     isOverdue: () => boolean,
     read: (total: number) => T,
-    call: "searchRun" | "searchTags" = "searchRun",
+    call: "searchRun" | "searchTags" | "searchTermCounts" = "searchRun",
   ): T {
     const { memory } = this;
     const input = new Input();

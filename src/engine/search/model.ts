@@ -210,13 +210,16 @@ export type Scorer = keyof typeof SCORERS;
 
 export const usesStatistics = (scorer: Scorer = "BM25STD"): boolean => SCORERS[scorer] < SCORER_DISMAX;
 
+/** The size of one entry of `Statistics.terms`. */
+export const TERM_COUNT_WORDS = 3;
+
 /** What a score needs to know about all documents. */
 export interface Statistics {
   readonly documents: number;
   /** The sum of the documents' lengths. */
   readonly length: number;
-  /** The number of documents that contain each term, by default 1. A term starts with its range of the dictionary. */
-  readonly terms: ReadonlyMap<string, number>;
+  /** For each term: the low and the high half of its hash, and the number of documents that contain it. Sorted by hash. */
+  readonly terms: Uint32Array;
 }
 
 export interface Query {

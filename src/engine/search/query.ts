@@ -10,6 +10,7 @@ import {
   type Scan,
   SCORERS,
   type Statistics,
+  TERM_COUNT_WORDS,
   type TermPattern,
   type Visibility,
 } from "./model.ts";
@@ -25,7 +26,6 @@ const ORDERS = {
   distance: abi.ORDER_BY_DISTANCE,
   field: abi.ORDER_BY_FIELD,
   none: abi.ORDER_NONE,
-  terms: abi.ORDER_TERMS,
 };
 const PATTERNS = {
   exact: abi.PATTERN_EXACT,
@@ -39,9 +39,6 @@ type Leaf = Extract<Filter, { kind: "term" | "tag" }>;
 
 const count = (value: number): number => Math.min(value, MAX_COUNT);
 
-/** With the order `terms`, the hits are the filter's terms: see ORDER_TERMS. */
-export type EngineQuery = Omit<Scan, "order"> & { readonly order: Scan["order"] | { readonly by: "terms" } };
-
 /** What the index adds to a query. */
 export interface QueryContext {
   readonly permitted: Corpus;
@@ -52,7 +49,7 @@ export interface QueryContext {
 export function encodeQuery(
   input: Input,
   layouts: readonly FieldLayout[],
-  query: EngineQuery,
+  query: Scan,
   { slots, keyPatterns }: Visibility,
   { permitted, hiddenSlots }: QueryContext,
   idOf: (key: string) => number,
@@ -88,17 +85,10 @@ export function encodeQuery(
 }
 
 function writeStatistics(input: Input, { documents, length, terms }: Statistics): void {
-  const start = input.length;
   input.f64(length);
   input.u32(count(documents));
-  input.u32(terms.size);
-  const offsets = input.skip(4 * terms.size);
-  for (const [i, term] of [...terms.keys()].toSorted().entries()) {
-    input.setU32(offsets + 4 * i, input.length - start);
-    input.u32(count(terms.get(term)!));
-    input.u32(term.length);
-    input.paddedText(term);
-  }
+  input.u32(terms.length / TERM_COUNT_WORDS);
+  input.bytes(terms);
 }
 
 const dimensionsOf = (layout: FieldLayout | undefined): number | undefined =>

@@ -5,13 +5,18 @@ import {
   hasScores,
   type Scan,
   type Statistics,
+  TERM_COUNT_WORDS,
   usesStatistics,
 } from "../../engine/search/model.ts";
+import { bytesOf, byteText } from "../../resp/byte-text.ts";
 import type { IndexDefinition } from "../definition/model.ts";
 import { type Codec, MALFORMED, readCount } from "./words.ts";
 
+/** The words of an entry of `Statistics.terms`. */
+const [LOW, HIGH, CONTAINING] = [0, 1, 2];
+
 /** Gives every term the same weight on every shard. */
-const UNIFORM: Statistics = { documents: 1, length: 1, terms: new Map() };
+const UNIFORM: Statistics = { documents: 1, length: 1, terms: new Uint32Array() };
 
 /** Returns the conditions whose share of a score depends on statistics. */
 function scoredLeaves(filter: Filter): Filter[] {
@@ -42,7 +47,10 @@ export function statisticsFor(
   const scored = queries.filter(needsStatistics);
   if (scored.length === 0) return undefined;
   if (scoreField !== undefined) return "measure";
-  return scored.every(({ filter, needsScores }) => !needsScores && ranksAlike(filter)) ? UNIFORM : "measure";
+  // The scores of TANH can round to 1, and then tie.
+  const isOrderFixed = ({ filter, needsScores, scorer }: Scan): boolean =>
+    !needsScores && scorer !== "BM25STD.TANH" && ranksAlike(filter);
+  return scored.every(isOrderFixed) ? UNIFORM : "measure";
 }
 
 /** Returns a filter with the terms that the first round must count. */
@@ -53,31 +61,50 @@ export const measuredFilter = (queries: readonly Scan[]): Filter => ({
 
 /** Adds the statistics of disjoint slots. Most terms are in one document, and need no entry. */
 export function sumStatistics(parts: readonly Statistics[]): Statistics {
-  const sum = { documents: 0, length: 0, terms: new Map<string, number>() };
-  for (const { documents, length, terms } of parts) {
-    sum.documents += documents;
-    sum.length += length;
-    for (const [term, count] of terms) sum.terms.set(term, (sum.terms.get(term) ?? 0) + count);
+  const terms = sumTerms(parts.map((part) => part.terms));
+  let end = 0;
+  for (let at = 0; at < terms.length; at += TERM_COUNT_WORDS) {
+    if (terms[at + CONTAINING] === 1) continue;
+    for (let i = 0; i < TERM_COUNT_WORDS; i++) terms[end++] = terms[at + i]!;
   }
-  for (const [term, count] of sum.terms) if (count === 1) sum.terms.delete(term);
-  return sum;
+  return {
+    documents: parts.reduce((sum, { documents }) => sum + documents, 0),
+    length: parts.reduce((sum, { length }) => sum + length, 0),
+    terms: terms.subarray(0, end),
+  };
 }
 
-/** A pattern can match many terms, which are much faster as two words than as two each. */
+/** Merges sorted lists into a new one, and adds the counts of equal terms. */
+function sumTerms(lists: readonly Uint32Array[]): Uint32Array {
+  if (lists.length <= 1) return lists[0]?.slice() ?? new Uint32Array();
+  const middle = lists.length >> 1;
+  const [a, b] = [sumTerms(lists.slice(0, middle)), sumTerms(lists.slice(middle))];
+  const sum = new Uint32Array(a.length + b.length);
+  let end = 0;
+  const add = (list: Uint32Array, at: number): number => {
+    sum[end + LOW] = list[at + LOW]!;
+    sum[end + HIGH] = list[at + HIGH]!;
+    sum[end + CONTAINING]! += list[at + CONTAINING]!;
+    return at + TERM_COUNT_WORDS;
+  };
+  for (let i = 0, j = 0; i < a.length || j < b.length; end += TERM_COUNT_WORDS) {
+    let order = i === a.length ? 1 : -1;
+    if (i < a.length && j < b.length) order = a[i + HIGH]! - b[j + HIGH]! || a[i + LOW]! - b[j + LOW]!;
+    if (order <= 0) i = add(a, i);
+    if (order >= 0) j = add(b, j);
+  }
+  return sum.subarray(0, end);
+}
+
 export const STATISTICS: Codec<Statistics> = {
   write: ({ documents, length, terms }) => [
     String(documents),
     String(length),
-    [...terms].map(([term, count]) => `${count},${term.length}`).join(","),
-    [...terms.keys()].join(""),
+    byteText(new Uint8Array(terms.buffer, terms.byteOffset, terms.byteLength)),
   ],
   read(words) {
-    const [documents, length] = [readCount(words), readCount(words)];
-    const [numbers, texts] = [words.text().split(",").map(Number), words.text()];
-    if (!numbers.every((number) => Number.isSafeInteger(number) && number >= 0)) throw MALFORMED;
-    const terms = new Map<string, number>();
-    for (let i = 1, at = 0; i < numbers.length; i += 2)
-      terms.set(texts.slice(at, (at += numbers[i]!)), numbers[i - 1]!);
-    return { documents, length, terms };
+    const [documents, length, bytes] = [readCount(words), readCount(words), bytesOf(words.text())];
+    if (bytes.length % (TERM_COUNT_WORDS * Uint32Array.BYTES_PER_ELEMENT) !== 0) throw MALFORMED;
+    return { documents, length, terms: new Uint32Array(new Uint8Array(bytes).buffer) };
   },
 };

@@ -1,6 +1,7 @@
 // A cluster gives exactly the scores and the order of a single server.
 import { expect, spyOn } from "bun:test";
 import { SCORERS } from "../../../../../src/engine/search/model.ts";
+import { STATISTICS } from "../../../../../src/search/cluster/statistics.ts";
 import { MALFORMED } from "../../../../../src/search/cluster/words.ts";
 import { PeerRequests, writeResponse } from "../../../../../src/server/search/cluster/peer-requests.ts";
 import { Indexes } from "../../../../../src/server/search/indexes.ts";
@@ -119,6 +120,43 @@ scenario("the order of * is a single server's also if documents have their own s
   const { cluster, single } = await prepare(sim, CREATE.replace("SCHEMA", "SCORE_FIELD n SCHEMA"));
   for (const request of requestsOf("*", "BM25STD"))
     await expectSame(cluster.servers[0]!.connect(), single.connect(), request);
+});
+
+scenario("the order is a single server's also if the scores are too high to differ", async (sim) => {
+  const { cluster, single } = await prepare(sim);
+  const [request] = requestsOf("@g:{red}=>{$weight: 200}", "BM25STD.TANH");
+  await expectSame(cluster.servers[0]!.connect(), single.connect(), request!);
+});
+
+scenario("the statistics of a pattern do not grow with the length of its terms", async (sim) => {
+  const { cluster } = await prepare(sim);
+  const tags = Array.from({ length: 100 }, (_, n) => `long${n}`.padEnd(2000, "x"));
+  for (const slot of SLOTS)
+    await (await cluster.ownerOf(slot))!.must("HSET", keyIn(slot, 99), "g", tags.join());
+  using write = spyOn(STATISTICS, "write");
+  expect(((await run(cluster.servers[0]!, "FT.SEARCH i @g:{long*} NOCONTENT")) as Plain[])[0]).toBe(
+    SLOTS.length,
+  );
+  expect(Math.max(...write.mock.results.map(({ value }) => String(value).length))).toBeWithin(100, 2000);
+});
+
+scenario("synonyms and sounds score like on one server, also after deletions and expiry", async (sim) => {
+  const { cluster, single } = await prepare(sim, CREATE.replace("WEIGHT 2", "PHONETIC dm:en"));
+  for (const server of [cluster.servers[0]!, single]) await run(server, "FT.SYNUPDATE i drinks tea cup");
+  for (let n = 0; n < 45; n++) {
+    const slot = SLOTS[n % SLOTS.length]!;
+    const key = keyIn(slot, n);
+    const change = sim.random.pick<Argument[]>([
+      ["DEL", key],
+      ["PEXPIRE", key, 5],
+      ["HPEXPIRE", key, 5, "FIELDS", 1, "a"],
+    ]);
+    for (const server of [(await cluster.ownerOf(slot))!, single]) await server.must(...change);
+  }
+  await sim.sleep(10);
+  for (const query of ["tea", "teem wok", "te* | tea* | %tean%"])
+    for (const request of requestsOf(query, "BM25STD"))
+      await expectSame(cluster.servers[0]!.connect(), single.connect(), request);
 });
 
 scenario("scores count each document once while slots move", async (sim) => {
