@@ -398,7 +398,7 @@ export const DIFFERENCES = {
     {
       what: "`HELLO` lists the built-in modules; `MODULE LIST` and `INFO` always do",
       v7: "",
-      v8: "ReJSON, bf, search",
+      v8: "ReJSON, bf, search and the others",
     },
     {
       what: "A failed `HELLO` applies none of its options",
