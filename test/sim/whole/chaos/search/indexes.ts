@@ -1,5 +1,5 @@
 // The search indexes of a run and their documents. One index exists throughout. A client creates and drops a second
-// one over the same documents.
+// one over the same documents, and moves an alias between the two.
 import type { Argument } from "../../../../support/resp.ts";
 import { type Cluster, untilSolved } from "../../cluster.ts";
 import { NO_REPLY } from "../../connection.ts";
@@ -10,7 +10,7 @@ import type { Pace } from "../pace.ts";
 
 export type KeyType = "HASH" | "JSON";
 
-export const [PERMANENT, TRANSIENT] = ["permanent", "transient"];
+export const [PERMANENT, TRANSIENT, ALIAS] = ["permanent", "transient", "alias"];
 export const DOCUMENT_PREFIX = "doc:";
 /** A document's group is its ID modulo this. */
 export const GROUP_COUNT = 3;
@@ -38,7 +38,7 @@ interface Options {
 }
 
 export class Indexes {
-  readonly counts = { indexCreations: 0, indexDrops: 0 };
+  readonly counts = { indexCreations: 0, indexDrops: 0, aliasSwitches: 0 };
   /** The indexes that `agreementProblem` has found on all nodes. */
   names: string[] = [];
   #lastMark = 0;
@@ -68,7 +68,19 @@ export class Indexes {
       const reply = await server.call(...(creates ? this.creation(TRANSIENT) : ["FT.DROPINDEX", TRANSIENT]));
       sim.note(`* ${creates ? "FT.CREATE" : "FT.DROPINDEX"} on ${server.name}: ${reply}`);
       if (this.#recordChange(creates, String(reply))) creates = !creates;
+      await this.#switchAlias(creates ? PERMANENT : sim.random.pick([PERMANENT, TRANSIENT]));
     }
+  }
+
+  /** Also changes the synonyms, on which the nodes must agree. */
+  async #switchAlias(name: string): Promise<void> {
+    const { sim, servers } = this.cluster;
+    const server = sim.random.pick(servers);
+    if (!server.isRunning) return;
+    const reply = await server.call("FT.ALIASUPDATE", ALIAS, name);
+    sim.note(`* FT.ALIASUPDATE to ${name} on ${server.name}: ${reply}`);
+    if (reply === "OK" && server.isRunning)
+      await server.call("FT.SYNUPDATE", ALIAS, "group", `word${++this.counts.aliasSwitches}`);
   }
 
   /** Returns true if the reply shows that the index now exists after a creation, or is gone after a drop. */
@@ -111,10 +123,13 @@ export class Indexes {
     if (odd >= 0)
       return `${servers[0]!.name} has the indexes ${texts[0]}, and ${servers[odd]!.name} has ${texts[odd]}`;
     const marks = all[0]!;
+    const definitions = await Promise.all(servers.map(definitionsOn));
+    if (new Set(definitions).size > 1) return `the nodes have different definitions: ${definitions.join("; ")}`;
     this.names = [...marks.keys()];
     if ([...marks.values()].some(Number.isNaN)) return `FT.INFO fails for one of ${texts[0]}`;
     if (!this.losses.isDurable) return undefined;
     if (!marks.has(PERMANENT)) return "the permanent index is lost";
+    if (definitions[0]!.split("ALIASES").length > 2) return "both indexes have the alias";
     // A request without a reply can run after a later one.
     if (this.#expectedMark === undefined || this.#hasUnansweredChange) return undefined;
     const mark = marks.get(TRANSIENT) ?? 0;
@@ -123,6 +138,9 @@ export class Indexes {
       : `the transient index has the mark ${mark}, not ${this.#expectedMark}`;
   }
 }
+
+const definitionsOn = async (server: Server): Promise<string> =>
+  ((await server.must("FT._LIST", "WITHDEFINITIONS")) as string[][]).map(String).toSorted().join();
 
 /** Returns the mark of each index by its name. The mark is NaN if FT.INFO fails. */
 async function marksOn(server: Server): Promise<Map<string, number>> {

@@ -19,6 +19,7 @@ import {
 } from "./aggregations.ts";
 import type { Question, Search } from "./checker.ts";
 import {
+  ALIAS,
   DOCUMENT_PREFIX,
   FAULT_ERRORS,
   GROUP_COUNT,
@@ -223,7 +224,7 @@ export class Searchers {
   async #ask(connections: Connections, kind: Kind, words: readonly Argument[]) {
     const { sim, servers } = this.cluster;
     const server = sim.random.pick(servers);
-    const name = sim.random.chance(0.8) ? PERMANENT : TRANSIENT;
+    const name = sim.random.chance(0.8) ? PERMANENT : sim.random.pick([TRANSIENT, ALIAS]);
     const [sentAtMs, replacedOwners] = [sim.nowMs, this.#replacedOwners()];
     const request = [kind === "Searches" ? "FT.SEARCH" : "FT.AGGREGATE", name, ...words];
     const [reply] = await connections.to(server.host).pipeline([request], CLIENT_TIMEOUT_MS);
@@ -234,7 +235,7 @@ export class Searchers {
         reply: reply!,
         facts: { sentAtMs, repliedAtMs: sim.nowMs, description, replacedOwners },
       };
-    if (NO_SUCH_INDEX.test(reply) && (name === TRANSIENT || !this.losses.isDurable)) return undefined;
+    if (NO_SUCH_INDEX.test(reply) && (name !== PERMANENT || !this.losses.isDurable)) return undefined;
     if (!FAULT_ERRORS.test(reply) && !(this.profile.fillsMemory && reply.startsWith("-OOM")))
       throw new Error(`unexpected reply to ${description}: ${reply}`);
     this.#count(`failed${kind}`, sentAtMs);
