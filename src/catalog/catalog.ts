@@ -49,6 +49,9 @@ export function revisionOf({ counter, origin }: Version, tieBreaker: string): Ve
 /** 0 for the version of a creation. */
 export const revisionNumberOf = ({ origin }: Version): number => Number(origin.split(REVISION_MARK)[1] ?? 0);
 
+/** Undefined for the version of a creation. */
+export const tieBreakerOf = ({ origin }: Version): string | undefined => origin.split(REVISION_MARK)[2];
+
 /** True if both versions stem from one creation. */
 export const isSameLineage = (a: Version, b: Version): boolean =>
   a.counter === b.counter && a.origin.split(REVISION_MARK)[0] === b.origin.split(REVISION_MARK)[0];

@@ -1,6 +1,6 @@
 // The index definitions of one node. A definition is the only part of an index that is stored and replicated.
 import { EXPORTED_DATABASE } from "../../assembly/abi.ts";
-import { type ChangeSource, type Entry, revisionOf, VersionedCatalog } from "../catalog/catalog.ts";
+import { type ChangeSource, type Entry, revisionOf, tieBreakerOf, VersionedCatalog } from "../catalog/catalog.ts";
 import { stageOf } from "../engine/keyspace/staging.ts";
 import type { IndexDefinition } from "./definition/model.ts";
 
@@ -50,7 +50,17 @@ export class Catalog extends VersionedCatalog<IndexDefinition> {
     return [...new Set(names.flatMap((name) => [this.get(name) ?? [], this.holdersOf(name)].flat()))];
   }
 
-  /** Returns the entry that replaces the current one of the same index. */
+  /** Returns the other entries that one command has revised together with this entry. */
+  revisedWith({ name, version }: CatalogEntry): CatalogEntry[] {
+    const tieBreaker = tieBreakerOf(version);
+    if (tieBreaker === undefined) return [];
+    return this.entries().filter((each) => each.name !== name && tieBreakerOf(each.version) === tieBreaker);
+  }
+
+  /**
+   * Returns the entry that replaces the current one of the same index.
+   * @param tieBreaker the same for all entries of one command
+   */
   revised(definition: IndexDefinition, tieBreaker: string): IndexEntry {
     const { name } = definition;
     return { name, version: revisionOf(this.get(name)!.version, tieBreaker), definition };

@@ -217,7 +217,8 @@ export class NodeSearch implements Search {
     const catalog = this.#writableCatalog(client, database);
     const changes = revision.changesIn(catalog);
     if (changes.some(needsRelease5)) requireCurrentReplicas(this.parts.master.replicas);
-    for (const definition of changes) catalog.put(catalog.revised(definition, randomHex(8)), "local");
+    const tieBreaker = randomHex(8);
+    for (const definition of changes) catalog.put(catalog.revised(definition, tieBreaker), "local");
     if (revision.command === "ft.alter") this.parts.indexes.of(database).prepare(changes[0]!.name, undefined);
     reply.ok();
   }

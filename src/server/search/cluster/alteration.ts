@@ -37,7 +37,8 @@ export class Alteration {
     const type = command === "ft.alter" ? "prepareExtended" : "prepareRelease5";
     const prepare = (done: OnQuorum): void => lookUp(parts, operation, type, names, done);
     this.#askAll(prepare, unavailable, (bases, masters) => {
-      const entries = changesIn(bases).map((definition) => bases.revised(definition, randomHex(8)));
+      const tieBreaker = randomHex(8);
+      const entries = changesIn(bases).map((definition) => bases.revised(definition, tieBreaker));
       const restart = (): void => this.#retry(CONTENDED, () => this.start());
       const request = { type: "replace", entries: [...bases.entries(), ...entries] } as const;
       askArbiter(parts, operation, masters, request, (stored) => {

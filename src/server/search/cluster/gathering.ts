@@ -4,7 +4,7 @@ import type { ClusterState } from "../../../cluster/state.ts";
 import { monotonicMs } from "../../../io/clock.ts";
 import { ReplyError } from "../../../resp/errors.ts";
 import { supersedes } from "../../../catalog/catalog.ts";
-import type { CatalogEntry } from "../../../search/catalog.ts";
+import type { Catalog, CatalogEntry } from "../../../search/catalog.ts";
 import { type Answer, Coverage, type Outcome } from "../../../search/cluster/coverage.ts";
 import { entriesOf, type Question, type Response } from "../../../search/cluster/messages.ts";
 import { newestOf } from "../../../catalog/reconciliation.ts";
@@ -35,6 +35,7 @@ export interface Inquiry<Value> {
 }
 
 interface GatheringParts {
+  readonly catalog: Catalog;
   readonly peers: SearchPeers;
   readonly state: Readonly<ClusterState>;
 }
@@ -100,7 +101,8 @@ export class Gathering<Value> {
   #update(outdated: readonly ClusterNode[]): void {
     if (outdated.length === 0) return this.beginRound();
     const { entry, timeoutMs } = this.inquiry;
-    const request = { type: "write", entries: [entry] } as const;
+    // If this node fails now, one half of a switch would leave an alias on two indexes, or on none.
+    const request = { type: "write", entries: [entry, ...this.parts.catalog.revisedWith(entry)] } as const;
     const next = (responses: readonly Response[]): void => {
       for (const [i, node] of outdated.entries()) throwIfFinal(node, responses[i]!);
       this.beginRound();

@@ -1,5 +1,7 @@
 // Aliases, synonyms and SKIPINITIALSCAN in a cluster.
 import { expect } from "bun:test";
+import { soon } from "../../../../../src/io/clock.ts";
+import { moveAlias } from "../../../../../src/search/aliases.ts";
 import { readLog } from "../../../../support/deferred.ts";
 import type { Plain } from "../../../../support/resp.ts";
 import { keysOf } from "../../../../support/search/bare-node.ts";
@@ -125,6 +127,19 @@ scenario(
       expect(node!.layers.base.catalog.get("i")).toEqual(master.node!.layers.base.catalog.get("i"));
   },
 );
+
+scenario("a query passes both halves of a switch to the masters that lack it", async (sim) => {
+  const cluster = await startWithIndex(sim);
+  const [master, other] = mastersOf(cluster);
+  await runLines(master, create(0), "FT.ALIASADD live i");
+  const holders: string[][] = [];
+  other.node!.layers.base.catalog.onChange(() => soon(() => holders.push(holdersOn(other))));
+  const { catalog } = master.node!.layers.base;
+  for (const definition of moveAlias(catalog, "live", catalog.get("g0")!.definition))
+    catalog.put(catalog.revised(definition, "switch"), "replayed");
+  expect(await live(master)).toEqual(keysIn(0));
+  expect(holders).toEqual([["g0"], ["g0"]]);
+});
 
 scenario("a replica that has missed a switch uses the new index and its synonyms", async (sim) => {
   const cluster = await startWithIndex(sim, { replicas: 1, directives: { "cluster-node-timeout": 5000 } });
