@@ -21,7 +21,7 @@ export function moveAlias(
   alias: string,
   target: IndexDefinition | undefined,
 ): IndexDefinition[] {
-  const others = catalog.holdersOf(alias).filter(({ name }) => name !== target?.name);
+  const others = catalog.indexesWithAlias(alias).filter(({ name }) => name !== target?.name);
   const released = Array.from(others, ({ definition }) => ({
     ...definition,
     aliases: definition.aliases.filter((one) => one !== alias),
@@ -36,7 +36,7 @@ export function aliasChanges(
   command: AliasCommand,
   [alias = "", name = ""]: readonly string[],
 ): IndexDefinition[] {
-  const exists = catalog.holdersOf(alias).length > 0;
+  const exists = catalog.indexesWithAlias(alias).length > 0;
   if (command === "ft.aliasdel") {
     if (!exists) throw NO_SUCH_ALIAS;
     return moveAlias(catalog, alias, undefined);

@@ -1,6 +1,12 @@
 // The index definitions of one node. A definition is the only part of an index that is stored and replicated.
 import { EXPORTED_DATABASE } from "../../assembly/abi.ts";
-import { type ChangeSource, type Entry, revisionOf, tieBreakerOf, VersionedCatalog } from "../catalog/catalog.ts";
+import {
+  type ChangeSource,
+  type Entry,
+  revisionOf,
+  tieBreakerOf,
+  VersionedCatalog,
+} from "../catalog/catalog.ts";
 import { stageOf } from "../engine/keyspace/staging.ts";
 import type { IndexDefinition } from "./definition/model.ts";
 
@@ -15,39 +21,39 @@ export type IndexEntry = CatalogEntry & { readonly definition: IndexDefinition }
 const isIndex = (entry: CatalogEntry | undefined): entry is IndexEntry => entry?.definition !== undefined;
 
 export class Catalog extends VersionedCatalog<IndexDefinition> {
-  /** By alias. Built on demand. */
-  #holders: Map<string, IndexEntry[]> | undefined;
+  /** Built on demand. */
+  #byAlias: Map<string, IndexEntry[]> | undefined;
 
   constructor() {
     super();
-    this.onChange(() => (this.#holders = undefined));
+    this.onChange(() => (this.#byAlias = undefined));
   }
 
   /** Returns the index with this name, or else with this alias. */
   resolve(name: string): IndexEntry | undefined {
     const entry = this.get(name);
-    return isIndex(entry) ? entry : this.holdersOf(name)[0];
+    return isIndex(entry) ? entry : this.indexesWithAlias(name)[0];
   }
 
   /**
    * Returns the indexes with an alias, the newest first. There are several during a switch, and if a single node has
    * brought the alias into a cluster. Such a node's indexes count as the oldest.
    */
-  holdersOf(alias: string): readonly IndexEntry[] {
-    if (this.#holders === undefined) {
-      const holders = (this.#holders = new Map<string, IndexEntry[]>());
+  indexesWithAlias(alias: string): readonly IndexEntry[] {
+    if (this.#byAlias === undefined) {
+      const byAlias = (this.#byAlias = new Map<string, IndexEntry[]>());
       const indexes = this.entries().filter(isIndex);
       for (const entry of indexes.toSorted(
         (a, b) => b.version.counter - a.version.counter || (a.name < b.name ? -1 : 1),
       ))
-        for (const each of entry.definition.aliases) holders.set(each, [...(holders.get(each) ?? []), entry]);
+        for (const each of entry.definition.aliases) byAlias.set(each, [...(byAlias.get(each) ?? []), entry]);
     }
-    return this.#holders.get(alias) ?? [];
+    return this.#byAlias.get(alias) ?? [];
   }
 
   /** Returns the entries that have one of the names, or have it as an alias. */
   entriesAbout(names: readonly string[]): CatalogEntry[] {
-    return [...new Set(names.flatMap((name) => [this.get(name) ?? [], this.holdersOf(name)].flat()))];
+    return [...new Set(names.flatMap((name) => [this.get(name) ?? [], this.indexesWithAlias(name)].flat()))];
   }
 
   /** Returns the other entries that one command has revised together with this entry. */

@@ -68,7 +68,7 @@ export class SourceIndexes {
     for (const [database, catalog] of [...this.#catalogs].toSorted(([a], [b]) => a - b))
       for (const stored of catalog.definitions()) {
         const { name } = stored;
-        // Several indexes can have one alias: see `holdersOf`.
+        // Several indexes can have one alias: see `indexesWithAlias`.
         const aliases = stored.aliases.filter((alias) => catalog.resolve(alias)!.name === name);
         const index = { database: this.targetDatabase(database), name, definition: { ...stored, aliases } };
         const other = indexes.get(indexId(index));

@@ -115,8 +115,8 @@ export class SharedCatalog {
   #create(entries: readonly CatalogEntry[]): Response {
     const created = entries.slice(-1);
     if (!this.adopt(entries.slice(0, -1), true)) return READ_ONLY;
-    const holders = created.flatMap(({ name }) => this.catalog.holdersOf(name));
-    if (holders.length > 0) return { type: "entries", entries: holders };
+    const aliased = created.flatMap(({ name }) => this.catalog.indexesWithAlias(name));
+    if (aliased.length > 0) return { type: "entries", entries: aliased };
     return this.adopt(created, true) ? this.#entriesOf(created) : READ_ONLY;
   }
 

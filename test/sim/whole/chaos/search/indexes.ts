@@ -79,8 +79,9 @@ export class Indexes {
     if (!server.isRunning) return;
     const reply = await server.call("FT.ALIASUPDATE", ALIAS, name);
     sim.note(`* FT.ALIASUPDATE to ${name} on ${server.name}: ${reply}`);
-    if (reply === "OK" && server.isRunning)
-      await server.call("FT.SYNUPDATE", ALIAS, "group", `word${++this.counts.aliasSwitches}`);
+    if (reply !== "OK" || !server.isRunning) return;
+    const updated = await server.call("FT.SYNUPDATE", ALIAS, "group", `word${++this.counts.aliasSwitches}`);
+    sim.note(`* FT.SYNUPDATE on ${server.name}: ${updated}`);
   }
 
   /** Returns true if the reply shows that the index now exists after a creation, or is gone after a drop. */
@@ -124,7 +125,8 @@ export class Indexes {
       return `${servers[0]!.name} has the indexes ${texts[0]}, and ${servers[odd]!.name} has ${texts[odd]}`;
     const marks = all[0]!;
     const definitions = await Promise.all(servers.map(definitionsOn));
-    if (new Set(definitions).size > 1) return `the nodes have different definitions: ${definitions.join("; ")}`;
+    if (new Set(definitions).size > 1)
+      return `the nodes have different definitions: ${definitions.join("; ")}`;
     this.names = [...marks.keys()];
     if ([...marks.values()].some(Number.isNaN)) return `FT.INFO fails for one of ${texts[0]}`;
     if (!this.losses.isDurable) return undefined;

@@ -21,8 +21,8 @@ async function live(server: Server): Promise<Plain> {
   return Array.isArray(reply) ? keysOf(reply) : reply;
 }
 
-const holdersOn = ({ node }: Server): string[] =>
-  node!.layers.base.catalog.holdersOf("live").map(({ name }) => name);
+const aliasedOn = ({ node }: Server): string[] =>
+  node!.layers.base.catalog.indexesWithAlias("live").map(({ name }) => name);
 
 async function runLines(server: Server, ...lines: string[]): Promise<void> {
   for (const line of lines) await run(server, line);
@@ -76,8 +76,8 @@ scenario("concurrent changes leave an alias on one index, and lose no synonym", 
       onAll(round * 0.1, (n) => `FT.SYNUPDATE g0 group w${round}_${n}`),
     ]);
     expect(new Set(updated.flat())).toEqual(new Set(["OK"]));
-    expect(holdersOn(servers[0]!)).toHaveLength(1);
-    for (const server of servers) expect(holdersOn(server)).toEqual(holdersOn(servers[0]!));
+    expect(aliasedOn(servers[0]!)).toHaveLength(1);
+    for (const server of servers) expect(aliasedOn(server)).toEqual(aliasedOn(servers[0]!));
     const deleted = await onAll(round * 0.1, () => "FT.ALIASDEL live");
     expect(deleted.toSorted()).toEqual(["-Alias does not exist", "-Alias does not exist", "OK"]);
   }
@@ -109,7 +109,7 @@ scenario("a switch that fails because its target is dropped leaves the alias in 
   for (let g = 0; g < 32; g++) {
     await runLines(master, "FT.ALIASUPDATE live i", create(g));
     const [switched] = await race(cluster, g / 8 - 2, `FT.ALIASUPDATE live g${g}`, `FT.DROPINDEX g${g}`);
-    expect(holdersOn(master)).toEqual(switched === "OK" ? [] : ["i"]);
+    expect(aliasedOn(master)).toEqual(switched === "OK" ? [] : ["i"]);
   }
 });
 
@@ -132,13 +132,13 @@ scenario("a query passes both halves of a switch to the masters that lack it", a
   const cluster = await startWithIndex(sim);
   const [master, other] = mastersOf(cluster);
   await runLines(master, create(0), "FT.ALIASADD live i");
-  const holders: string[][] = [];
-  other.node!.layers.base.catalog.onChange(() => soon(() => holders.push(holdersOn(other))));
+  const aliased: string[][] = [];
+  other.node!.layers.base.catalog.onChange(() => soon(() => aliased.push(aliasedOn(other))));
   const { catalog } = master.node!.layers.base;
   for (const definition of moveAlias(catalog, "live", catalog.get("g0")!.definition))
     catalog.put(catalog.revised(definition, "switch"), "replayed");
   expect(await live(master)).toEqual(keysIn(0));
-  expect(holders).toEqual([["g0"], ["g0"]]);
+  expect(aliased).toEqual([["g0"], ["g0"]]);
 });
 
 scenario("a replica that has missed a switch uses the new index and its synonyms", async (sim) => {
@@ -150,7 +150,7 @@ scenario("a replica that has missed a switch uses the new index and its synonyms
   await run(master, "CLIENT KILL TYPE replica");
   await sim.sleep(100);
   await runLines(master, "FT.ALIASUPDATE live words", "FT.SYNUPDATE live g car auto");
-  expect(holdersOn(replica)).toEqual(["i"]);
+  expect(aliasedOn(replica)).toEqual(["i"]);
   await replica.must("CONFIG", "SET", "masterauth", "");
   expect(await run(replica, "FT.SEARCH live car NOCONTENT")).toEqual([1, KEYS[0]!]);
   expect(await run(replica, "FT.ALIASLIST i")).toEqual([]);
@@ -169,7 +169,7 @@ scenario("an alias survives a failover and restarts, and reaches a new master", 
   absent.start();
   await cluster.untilHealthy();
   const added = await addServer(cluster);
-  await sim.until("the new master has the alias", () => holdersOn(added).length > 0);
+  await sim.until("the new master has the alias", () => aliasedOn(added).length > 0);
   for (const server of cluster.servers) server.kill();
   for (const server of cluster.servers) server.start();
   await cluster.untilHealthy();
@@ -200,7 +200,7 @@ scenario("nothing changes while a master is down, or a replica runs an earlier r
   absent.kill();
   for (const line of lines)
     expect(await attempt(master, line)).toMatch(/^-TRYAGAIN .* needs all masters with slots$/);
-  expect([await run(other, "FT._LIST"), holdersOn(other)]).toEqual([["i"], []]);
+  expect([await run(other, "FT._LIST"), aliasedOn(other)]).toEqual([["i"], []]);
 });
 
 scenario("SKIPINITIALSCAN skips on every master, and a slot's new owner indexes its keys", async (sim) => {
