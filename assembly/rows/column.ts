@@ -41,8 +41,8 @@ export class Column {
   /** Frees the rows that are well beyond the first `rows`, or all rows if `rows` is 0. Never fails. */
   shrink(rows: u32): void {
     if (rows == 0) return this.release();
-    if (this.capacity - rows <= 2 * this.spareRows(rows)) return;
-    const kept = rows + this.spareRows(rows);
+    if (this.capacity - rows <= 2 * this.stepRows(rows)) return;
+    const kept = this.capacityAbove(rows);
     while (this.lastStart() >= kept) {
       this.capacity = this.lastStart();
       free(load<u32>(this.owner(--this.chunks)));
@@ -73,8 +73,16 @@ export class Column {
   }
 
   /** The step of growing and shrinking. It is small, so that eviction frees memory in proportion to the keys. */
-  @inline private spareRows(rows: u32): u32 {
-    return min<u32>(rows >> 4, 1 << this.shift) + 1;
+  @inline private stepRows(rows: u32): u32 {
+    return 1 << min<u32>(31 - clz((rows >> 4) | 1), this.shift);
+  }
+
+  /**
+   * Growing and shrinking choose from the same capacities. A column that is built again from its rows is therefore
+   * never larger, so a full node can load its own files.
+   */
+  @inline private capacityAbove(rows: u32): u32 {
+    return (rows | (this.stepRows(rows) - 1)) + 1;
   }
 
   /** Returns the first row of the last chunk. */
@@ -83,7 +91,7 @@ export class Column {
   }
 
   private grow(): bool {
-    const wanted = this.capacity + this.spareRows(this.capacity);
+    const wanted = this.capacityAbove(this.capacity);
     const end = this.chunks << this.shift;
     if (this.capacity < end) return this.resizeLast(min(wanted, end));
     if (!this.reserveOwner()) return false;
