@@ -5,6 +5,7 @@ import { murmur64 } from "../base/murmur";
 import { Graph, Vertex } from "./graph";
 import { Links, MAX_LINKS } from "./links";
 import { Candidate, Candidates } from "../heap/queue";
+import { isNormalized } from "./metrics";
 import { joinRing, startRing } from "./ring";
 import { NO_NODE } from "./store";
 import { Walk } from "./walk";
@@ -90,6 +91,7 @@ function linkToCandidates(walk: Walk, node: u32, level: u32): void {
   let attempts = graph.maxLinks();
   for (let i: u32 = 0; i < walk.resultCount() && links.count < graph.m && attempts != 0; i++) {
     if (isOccluded(graph, links, walk.result(i), level == 0 ? BASE_SLACK : 1)) continue;
+    if (lacksDirection(graph, Candidates.id(walk.result(i)))) continue;
     tryLink(graph, node, walk.result(i), level);
     attempts--;
   }
@@ -103,6 +105,11 @@ function isOccluded(graph: Graph, links: Links, candidate: Candidate, slack: f32
     if (slack * graph.distance(links.at(i), Candidates.id(candidate)) <= Candidates.distance(candidate))
       return true;
   return false;
+}
+
+/** A zero vector is nearer to a unit vector than most other unit vectors are, so a link to it would occlude them all. */
+function lacksDirection(graph: Graph, node: u32): bool {
+  return isNormalized(graph.store.metric) && graph.vertex(node).inversion > 2;
 }
 
 /** Links a node to a candidate, unless the candidate is full of better links. A node's first link always succeeds. */

@@ -1,6 +1,6 @@
 // Selects the layout and the kernels of a metric. Search indexes have the VECTOR_ metrics of abi.ts, and vector sets
 // have those of this file.
-import { VECTOR_L2 } from "../abi";
+import { VECTOR_COSINE, VECTOR_L2 } from "../abi";
 import { floatDistance, floatDistancesToFour, squaredLength } from "./kernels";
 import { Scale, bitsBytes, hammingDistance, int8Bytes, int8Distance, int8DistancesToFour } from "./quantized";
 
@@ -12,6 +12,11 @@ export const HAMMING: u32 = 6;
 
 function hasFloats(metric: u32): bool {
   return metric <= UNIT_COSINE;
+}
+
+/** True if a vector of this metric has the length 1, unless it is a zero vector. */
+export function isNormalized(metric: u32): bool {
+  return metric == VECTOR_COSINE || metric == UNIT_COSINE || metric == INT8_COSINE;
 }
 
 export function vectorBytesOf(metric: u32, dimensions: u32): u32 {
