@@ -3,11 +3,9 @@ import { Scratch } from "../../heap/scratch";
 import { VECTOR_DONE, VECTOR_NO_MEMORY, VECTOR_OVERDUE, scanStore } from "../../vector/query";
 import { Candidate, Candidates, Queue } from "../../heap/queue";
 import { Item } from "../../table/item";
-import { filterSteps, matchesFilter } from "./filter/index";
+import { matchesFilter } from "./filter/index";
+import { Work } from "./filter/work";
 import { VectorSet } from "./set";
-
-/** The work of a filter is the product of its size and the set's. This limit is a few seconds. */
-const MAX_FILTER_STEPS: u64 = 1 << 32;
 
 /** The complements of the nearest elements, so that the farthest is the least item. */
 const results = changetype<Queue>(Scratch.at(memory.data(256, 8), 256));
@@ -23,7 +21,6 @@ export class NearestSearch {
   maxDissimilarity: f32;
   /** A compiled filter, or 0. */
   filter: usize;
-  private steps: u64;
   private isOutOfMemory: bool;
 
   /** Returns the only search, for the caller to fill. Call `end` afterwards. */
@@ -37,7 +34,7 @@ export class NearestSearch {
   run(query: usize): i32 {
     const accepts = (id: u32): bool => current.accepts(id);
     const offer = (id: u32, distance: f32): void => current.offer(id, distance);
-    const spend = (_steps: u32): bool => current.steps <= MAX_FILTER_STEPS;
+    const spend = (_steps: u32): bool => !current.isOverdue();
     const index = this.set.index();
     const status =
       this.ef == 0
@@ -45,7 +42,7 @@ export class NearestSearch {
         : index.search(query, max(this.ef, this.count), accepts, offer, spend);
     results.sort();
     if (status != VECTOR_DONE) return status;
-    if (this.steps > MAX_FILTER_STEPS) return VECTOR_OVERDUE;
+    if (this.isOverdue()) return VECTOR_OVERDUE;
     return this.isOutOfMemory ? VECTOR_NO_MEMORY : VECTOR_DONE;
   }
 
@@ -65,12 +62,11 @@ export class NearestSearch {
   accepts(id: u32): bool {
     if (this.filter == 0) return true;
     const attributes = this.set.element(id).attributes;
-    if (attributes == 0) return false;
-    this.steps += filterSteps(this.filter, Item.keyLength(attributes));
-    return (
-      this.steps <= MAX_FILTER_STEPS &&
-      matchesFilter(this.filter, Item.key(attributes), Item.keyLength(attributes))
-    );
+    return attributes != 0 && matchesFilter(this.filter, Item.key(attributes), Item.keyLength(attributes));
+  }
+
+  isOverdue(): bool {
+    return this.filter != 0 && Work.isExhausted();
   }
 
   offer(id: u32, distance: f32): void {

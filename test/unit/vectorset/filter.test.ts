@@ -66,3 +66,14 @@ test("an expression can select thousands of fields", () => {
   const attributes = JSON.stringify(Object.fromEntries(names.map((name) => [name, 1])));
   expect(searcher()(`.${names.join(" + .")} == 20000`, attributes)).toBe(MATCH);
 });
+
+test("the limit on a filter's work counts slow operators", () => {
+  const search = searcher();
+  const attributes = JSON.stringify({ text: "x".repeat(2 ** 20) });
+  // Each of these counts as a pass over the attributes, so together they nearly reach the limit. They end at once.
+  const passes = Array(4090).fill('"x" in .text');
+  const run = (term: string) => search([...passes, ...Array(3000).fill(term)].join(" or "), attributes);
+  expect(run("7 % 3")).toBe(MATCH);
+  for (const term of ["1e308 % 3", `"${"1".repeat(250)}" > 1`, `"${"y".repeat(33)}" in "${"z".repeat(250)}"`])
+    expect(run(term)).toStartWith("-ERR the FILTER expression takes too long");
+});

@@ -5,6 +5,7 @@
 import { isSpace, parsedDouble, readDouble } from "../../../base/double";
 import { Char } from "../../json/characters";
 import { MAX_NUMBER_BYTES, Type, Value, isDigit, skipSpaces } from "./value";
+import { SLOW_BYTE_STEPS, Work } from "./work";
 
 /** "true", "null" and "fals" as little-endian words. */
 const TRUE: u32 = 0x65757274;
@@ -83,6 +84,7 @@ function readScalar(value: Value, at: usize, end: usize): usize {
   if (first == Char.QUOTE) return readString(value, at, end);
   if (isDigit(first) || first == Char.MINUS || first == Char.PLUS) {
     const stop = skipNumber(at, at + min<usize>(end - at, MAX_NUMBER_BYTES));
+    Work.steps += SLOW_BYTE_STEPS * <u32>(stop - at);
     if (readDouble(at, stop) != stop) return 0;
     value.setNumber(parsedDouble);
     return stop;

@@ -7,6 +7,7 @@ import { mergeSort } from "../../../base/sort";
 import { Lexer, Token } from "./lexer";
 import { Field, Program, Step } from "./program";
 import { Type, Value, search } from "./value";
+import { OPERATOR_STEPS } from "./work";
 
 /** The room of one token in each of the five parts that follow the Program. */
 const TOKEN_BYTES: u32 = offsetof<Step>() + offsetof<Field>() + offsetof<Value>() + 2 * sizeof<u32>();
@@ -42,7 +43,7 @@ export class Compiler {
     compiler.spare = compiler.items + itemCount * ITEM_BYTES;
     program.fixedWork = 1;
     program.scanCount = 1;
-    program.fieldUses = program.fieldCount = compiler.operandDepth = compiler.operatorDepth = 0;
+    program.fieldCount = compiler.operandDepth = compiler.operatorDepth = 0;
     return compiler;
   }
 
@@ -118,8 +119,7 @@ export class Compiler {
     const fieldCount = u32(step.left.type == Type.Missing) + u32(step.right.type == Type.Missing);
     if (fieldCount == 2 || (step.operator == Token.In && step.right.type == Type.Missing))
       program.scanCount++;
-    program.fieldUses += fieldCount;
-    program.fixedWork += workOf(step.left) + workOf(step.right);
+    program.fixedWork += OPERATOR_STEPS + workOf(step.left) + workOf(step.right);
   }
 
   private newOperand(): Value {
@@ -137,8 +137,8 @@ export class Compiler {
 }
 
 function workOf(operand: Value): u32 {
-  if (operand.type == Type.List) return 33 - clz(operand.length);
-  return operand.type == Type.String ? operand.length + 1 : 1;
+  if (operand.type == Type.List) return OPERATOR_STEPS * (32 - clz(operand.length));
+  return operand.type == Type.String ? operand.length : 0;
 }
 
 function copy(to: Value, from: Value): void {

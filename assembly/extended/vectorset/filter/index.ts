@@ -5,7 +5,7 @@ import { free } from "../../../heap/heap";
 import { Compiler } from "./compiler";
 import { Lexer, Token } from "./lexer";
 import { Program } from "./program";
-import { MAX_NUMBER_BYTES } from "./value";
+import { Work } from "./work";
 
 export const FILTER_SYNTAX_ERROR: i32 = 1;
 export const FILTER_OUT_OF_MEMORY: i32 = 2;
@@ -23,6 +23,7 @@ export let filterErrorAt: u32 = 0;
 
 /** Compiles an expression. Returns 0 on failure, and then sets `filterFailure`. */
 export function compileFilter(text: usize, length: u32): usize {
+  Work.steps = 0;
   // The first pass measures the program. It also reports an invalid token before any misplaced one, as Redis does.
   const lexer = Lexer.over(text, length);
   let tokenCount: u32 = 0;
@@ -38,17 +39,14 @@ export function compileFilter(text: usize, length: u32): usize {
   return fail(FILTER_SYNTAX_ERROR);
 }
 
-/** Returns true if the attributes, which may be invalid JSON or empty, satisfy the filter. Allocates nothing. */
+/**
+ * Returns true if the attributes, which may be invalid JSON or empty, satisfy the filter. Returns false once the
+ * `Work` is exhausted. Allocates nothing.
+ */
 export function matchesFilter(filter: usize, json: usize, length: u32): bool {
   const program = changetype<Program>(filter);
-  return program.readFields(json, json + length) && program.evaluate();
-}
-
-/** Bounds the work of one `matchesFilter`, up to a constant factor. A step is one operator or one byte read. */
-export function filterSteps(filter: usize, jsonLength: u32): u64 {
-  const program = changetype<Program>(filter);
-  const conversions = <u64>program.fieldUses * min(jsonLength, MAX_NUMBER_BYTES);
-  return <u64>program.scanCount * jsonLength + conversions + program.fixedWork;
+  Work.steps += <u64>program.scanCount * length + program.fixedWork;
+  return !Work.isExhausted() && program.readFields(json, json + length) && program.evaluate();
 }
 
 export function releaseFilter(filter: usize): void {

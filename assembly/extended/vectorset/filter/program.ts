@@ -3,6 +3,7 @@ import { Char } from "../../json/characters";
 import { arrayContains, peek, readValue, skipString, skipValue } from "./attributes";
 import { Token } from "./lexer";
 import { Type, Value, search, skipSpaces } from "./value";
+import { POWER_STEPS, Work } from "./work";
 
 const PROBE: usize = memory.data(offsetof<Value>(), 8);
 
@@ -30,9 +31,8 @@ export class Program {
   fields: usize;
   fieldCount: u32;
   result: Value;
-  /** For `filterSteps`: the passes over the attributes, the operands that are fields, and all other work. */
+  /** The `Work` that is known before an evaluation: the passes over the attributes, and the further steps. */
   scanCount: u32;
-  fieldUses: u32;
   fixedWork: u64;
 
   @inline field(index: u32): Field {
@@ -75,6 +75,7 @@ export class Program {
     for (let at = this.steps; at < this.stepsEnd; at += offsetof<Step>()) {
       const step = changetype<Step>(at);
       step.number = apply(step.operator, step.left, step.right);
+      if (Work.isExhausted()) return false;
     }
     return this.result.isTrue();
   }
@@ -97,7 +98,21 @@ function apply(operator: Token, left: Value, right: Value): f64 {
   if (operator == Token.Subtract) return a - b;
   if (operator == Token.Multiply) return a * b;
   if (operator == Token.Divide) return a / b;
-  if (operator == Token.Remainder) return a % b;
+  return operator == Token.Remainder ? remainder(a, b) : power(a, b);
+}
+
+/** The division takes one iteration for each bit by which the operands' magnitudes differ. */
+function remainder(a: f64, b: f64): f64 {
+  Work.steps += 2 * max(exponentOf(a) - exponentOf(b), 0);
+  return a % b;
+}
+
+function exponentOf(value: f64): i32 {
+  return <i32>(reinterpret<u64>(abs(value)) >> 52);
+}
+
+function power(a: f64, b: f64): f64 {
+  Work.steps += POWER_STEPS;
   // In these cases C's pow returns 1, and Math.pow can return NaN.
   return a == 1 || (a == -1 && abs(b) == Infinity) ? 1 : Math.pow(a, b);
 }

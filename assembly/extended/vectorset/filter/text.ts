@@ -3,6 +3,7 @@ import { compare, equal } from "../../../base/bytes";
 import { hashOf } from "../../../base/siphash";
 import { multiply, productHigh } from "../../../base/wide";
 import { Char } from "../../json/characters";
+import { SLOW_BYTE_STEPS, Work } from "./work";
 
 /** A longer needle could make the direct search quadratic. */
 const MAX_DIRECT_NEEDLE_BYTES: u32 = 32;
@@ -57,6 +58,7 @@ export class Text {
 
   /** Compares `other.length` decoded bytes, from the address `at`, with `other`. */
   compareAt(at: usize, other: Text): i32 {
+    Work.steps += other.length;
     if (!this.isEscaped && !other.isEscaped) return compare(at, other.length, other.start, other.length);
     for (let left = other.length, otherAt = other.start; left > 0; left--) {
       const order = <i32>(this.byteAt(at) - other.byteAt(otherAt));
@@ -69,6 +71,7 @@ export class Text {
 
   /** Rabin-Karp, which needs no table and reads only forwards. The base is secret, so a client cannot cause collisions. */
   private searchByHash(needle: Text): bool {
+    Work.steps += <u64>SLOW_BYTE_STEPS * this.length;
     const base = hashOf(0, 0) % PRIME;
     let wanted: u64 = 0;
     let window: u64 = 0;

@@ -2,6 +2,7 @@
 import { isSpace, parsedDouble, readDouble } from "../../../base/double";
 import { Char } from "../../json/characters";
 import { Text } from "./text";
+import { SLOW_BYTE_STEPS, Work } from "./work";
 
 /** Redis reads no more bytes of a number. */
 export const MAX_NUMBER_BYTES: u32 = 255;
@@ -94,6 +95,7 @@ export function skipSpaces(at: usize, end: usize): usize {
 /** Converts like C's strtod. Returns 0 unless the number extends to the end of the text or to a NUL. */
 function parseNumber(text: Text): f64 {
   if (text.length > MAX_NUMBER_BYTES) return 0;
+  Work.steps += SLOW_BYTE_STEPS * text.length;
   if (text.isEscaped)
     for (let i: u32 = 0, at = text.start; i < text.length; i++, at = text.after(at))
       store<u8>(DECODED + i, text.byteAt(at));
