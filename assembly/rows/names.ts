@@ -83,6 +83,19 @@ export class Names extends Rows {
     this.drop(id);
   }
 
+  /** Like `remove`, but gives the id to the last name, and frees spare rows. No id below `end` may be free. */
+  removeWithoutGap(id: u32): void {
+    this.remove(id);
+    if (id < this.count) {
+      memory.copy(this.at(id), this.at(this.count), this.rowBytes);
+      setId(this.item(id), id);
+    }
+    if (this.count != 0) memory.fill(this.at(this.count), 0, this.rowBytes);
+    this.end = this.count;
+    this.firstFree = 0;
+    this.shrink(this.count);
+  }
+
   relocateName(id: u32): void {
     const moved = copyIfQuarantined(this.item(id));
     if (moved == 0) return;

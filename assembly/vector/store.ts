@@ -147,6 +147,16 @@ export class VectorStore {
     if (this.firstNode(movedDoc) == last) this.setFirstNode(movedDoc, node);
   }
 
+  /** For a store whose documents have the numbers of their only nodes: restores that after the removal of `node`. */
+  renumberDocument(node: u32): void {
+    if (node < this.count) {
+      this.owner(node).doc = node;
+      this.setFirstNode(node, node);
+      this.setFirstNode(this.count, NO_NODE);
+    }
+    this.firstNodes().shrink(this.count);
+  }
+
   /** Frees spare rows. An empty store keeps only its record. */
   shrink(): void {
     this.vectors().shrink(this.count);

@@ -1,4 +1,4 @@
-// Reads the RDB form of a vector set (save.ts). While a set is being loaded, an element's id is the number of its node.
+// Reads the RDB form of a vector set (save.ts).
 import { REFUSED_OUT_OF_MEMORY } from "../../abi";
 import { alloc, free } from "../../heap/heap";
 import { RDB_PAYLOAD_DAMAGED } from "../../rdb/format";

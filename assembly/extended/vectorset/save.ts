@@ -42,13 +42,13 @@ export function saveField(set: VectorSet, state: usize): void {
   if (cursor.part == Part.Attributes && set.attributeCount == 0) cursor.part++;
   const node = cursor.node;
   const part = cursor.part++;
-  if (part == Part.Name) saveItem(set.elementAt(node).name);
-  else if (part == Part.Attributes) saveItem(set.elementAt(node).attributes);
+  if (part == Part.Name) saveItem(set.element(node).name);
+  else if (part == Part.Attributes) saveItem(set.element(node).attributes);
   else if (part == Part.Vector) Field.setText(set.vectorAt(node), set.rawBytes());
   else if (part == Part.ParameterCount) Field.setInteger(parameterCount(set, node));
   else if (!saveGraphParameter(set, node, part - Part.FirstParameter)) {
     const range = <u64>reinterpret<u32>(set.rangeAt(node));
-    Field.setInteger((range << 32) | reinterpret<u32>(set.elementAt(node).norm));
+    Field.setInteger((range << 32) | reinterpret<u32>(set.element(node).norm));
     cursor.node++;
     cursor.part = Part.Name;
   }

@@ -1,5 +1,6 @@
 // A vector set: named elements, each with a vector and optional attributes. The vectors are in a `VectorIndex` like
-// that of a search index, in which an element is a document with one vector.
+// that of a search index, in which an element is a document with one vector. An element's id is the number of
+// both its document and its node. The ids have no gaps, so a removal frees all memory of the element.
 //
 //   names: by element id, an `Element`
 import { VECTOR_HNSW } from "../../abi";
@@ -83,15 +84,6 @@ export class VectorSet extends Names {
     return changetype<Element>(this.at(id));
   }
 
-  /** Nodes are numbered from 0 to `count` - 1. */
-  @inline elementAt(node: u32): Element {
-    return this.element(this.index().store.owner(node).doc);
-  }
-
-  @inline nodeOf(id: u32): u32 {
-    return this.index().store.firstNode(id);
-  }
-
   @inline vectorAt(node: u32): usize {
     return this.index().store.vector(node);
   }
@@ -125,7 +117,7 @@ export class VectorSet extends Names {
     if (id == NO_ID) return NO_ID;
     // Only a new element needs memory.
     if (!this.index().set(id, stored, 1)) {
-      this.remove(id);
+      this.removeWithoutGap(id);
       return NO_ID;
     }
     this.element(id).norm = norm;
@@ -133,10 +125,12 @@ export class VectorSet extends Names {
     return id;
   }
 
+  /** The last element takes the id. */
   removeElement(id: u32): void {
     this.replaceAttributes(id, 0);
     this.index().remove(id);
-    this.remove(id);
+    this.index().store.renumberDocument(id);
+    this.removeWithoutGap(id);
   }
 
   /** Takes over an item with attributes. With 0, the element has none. */

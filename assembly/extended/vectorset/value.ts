@@ -51,8 +51,7 @@ export class VectorSetRecord {
     if (!releaseTree(set.tree(), budget)) return false;
     for (let left = budget; set.end != 0; left--) {
       if (left == 0) return false;
-      if (!set.isUsed(--set.end)) continue;
-      const element = set.element(set.end);
+      const element = set.element(--set.end);
       free(element.name);
       if (element.attributes != 0) free(element.attributes);
     }
@@ -77,7 +76,6 @@ export class VectorSetRecord {
       if (DefragBudget.left <= 0) return cursor;
       const id = cursor - IN_ELEMENTS;
       DefragBudget.left--;
-      if (!set.isUsed(id)) continue;
       set.relocateName(id);
       relocateBlock(set.at(id) + offsetof<Element>("attributes"));
     }
@@ -97,7 +95,7 @@ export class VectorSetRecord {
     mixNumber(digest, set.m);
     if (set.matrix != 0) mix(digest, set.matrix, set.matrixBytes());
     for (let node: u32 = 0; node < set.count; node++) {
-      const element = set.elementAt(node);
+      const element = set.element(node);
       memory.fill(PART_DIGEST, 0, DIGEST_BYTES);
       mix(PART_DIGEST, Item.key(element.name), Item.keyLength(element.name));
       mix(PART_DIGEST, set.vectorAt(node), set.rawBytes());
@@ -119,9 +117,9 @@ export class VectorSetRecord {
     checkVectorIndex(set.index());
     let attributeCount: u32 = 0;
     for (let node: u32 = 0; node < set.count; node++) {
-      const element = set.elementAt(node);
+      const element = set.element(node);
       const id = set.find(Item.key(element.name), Item.keyLength(element.name));
-      assert(set.nodeOf(id) == node, "a name leads to another vector");
+      assert(id == node && set.index().store.firstNode(id) == node, "a name leads to another vector");
       attributeCount += u32(element.attributes != 0);
     }
     assert(attributeCount == set.attributeCount, "wrong number of attributes");

@@ -124,3 +124,19 @@ describe.skipIf(!hasPeer("redis")).each([
       await expectUsable(master, replica, sets);
     }));
 });
+
+test.skipIf(!hasPeer("redis"))("Redis can search a set whose first vector is not finite", async () => {
+  const [ours, theirs] = [await (await slotmesh()).connect(), await (await redis()).connect()];
+  for (const [i, x] of ["inf", 1, 2].entries())
+    await ours.must("VADD", "k", "VALUES", 2, x, 1, `e${i}`, "NOQUANT");
+  await copyPayloads(ours, theirs);
+  expect(await theirs.must("VSIM", "k", "VALUES", 2, 1, 1)).toEqual(["e1", "e2"]);
+});
+
+test.skipIf(!hasPeer("redis"))("VLINKS rounds its scores like Redis", async () => {
+  const [ours, theirs] = [await (await slotmesh()).connect(), await (await redis()).connect()];
+  await theirs.mustAll([0, 1].map((y) => ["VADD", "k", "VALUES", 2, 1, y, `e${y}`]));
+  await copyPayloads(theirs, ours);
+  const request = ["VLINKS", "k", "e0", "WITHSCORES"];
+  expect(await ours.must(...request)).toEqual(await theirs.must(...request));
+});

@@ -1,6 +1,7 @@
 // The stored form of a vector set: its distance kernels, the graph after a load, failed allocations and the limits.
 import "../../support/debug-engine.ts";
 import { describe, expect, test } from "bun:test";
+import type { Checks } from "../../../src/engine/checked.ts";
 import { BloomEngine } from "../../support/bloom/engine.ts";
 import { type Random, seeded } from "../../support/random.ts";
 import { integerField, moduleForm, textField } from "../../support/rdb/module-forms.ts";
@@ -189,3 +190,70 @@ test("a short request that asks for too much memory or time is refused", () => {
   );
   expect(engine.reply("VSIM", "k", "ELE", "a", "FILTER", '"x" in .text')).toEqual(["a"]);
 });
+
+test("removals free the memory of their elements", () => {
+  const engine = new BloomEngine();
+  const add = (i: number) => engine.must("VADD", "k", "VALUES", 2, i % 5, 1, `e${i}`, "SETATTR", i);
+  for (let i = 4990; i < 5000; i++) add(i);
+  const { usedBytes } = engine.memory;
+  for (let i = 0; i < 4990; i++) add(i);
+  for (let i = 0; i < 4990; i++) engine.must("VREM", "k", `e${i}`);
+  expect(engine.memory.usedBytes - usedBytes).toBeLessThan(5000);
+  for (let i = 0; i < 3; i++) add(i);
+  for (const name of namesOf(engine, "k")) expect(`e${engine.reply("VGETATTR", "k", name)}`).toBe(name);
+  engine.emptyBytes();
+});
+
+test.each(["Q8", "NOQUANT"])("a zero vector does not thin out the graph of a %s set", (quantization) =>
+  seeded((random) => {
+    const engine = new BloomEngine();
+    const vectors = Array.from({ length: 200 }, () => drawFloats(random, 64));
+    const linkCount = (key: string, first: number[]) => {
+      for (const [i, floats] of [first, ...vectors].entries())
+        engine.must("VADD", key, "FP32", blobOf(floats), `e${i}`, quantization);
+      return [...graphOf(engine, key).values()].flatMap((levels) => levels[0]!).length;
+    };
+    const expected = linkCount("plain", drawFloats(random, 64));
+    expect(linkCount("zero", Array(64).fill(0))).toBeGreaterThan(0.95 * expected);
+    expectConnected(graphOf(engine, "zero"));
+  }),
+);
+
+test("a loaded set needs no more memory than the saved one", () => {
+  const engine = new BloomEngine();
+  const add = (i: number) =>
+    engine.must("VADD", "k", "FP32", blobOf(Array(512).fill(i % 2)), `e${1000 + i}`, "NOQUANT");
+  // After removals, the columns grow in other steps than during a load.
+  for (let i = 0; i < 200; i++) add(i);
+  for (let i = 199; i >= 60; i--) engine.must("VREM", "k", `e${1000 + i}`);
+  for (let i = 60; i < 200; i++) {
+    add(i);
+    engine.must("RESTORE", "c", 0, dumpOf(engine, "k"), "REPLACE");
+    expect(engine.reply("MEMORY", "USAGE", "c")).toBeLessThanOrEqual(
+      engine.reply("MEMORY", "USAGE", "k") as number,
+    );
+  }
+});
+
+test("writes between the steps of a defragmentation give the same set", () =>
+  seeded((random) => {
+    const [moved, still] = [new BloomEngine(), new BloomEngine()];
+    const checks = moved.memory.wasm as typeof moved.memory.wasm & Checks;
+    const write = (removalChance: number) => {
+      const name = `e${random.below(500)}`;
+      const vector = ["FP32", blobOf(drawFloats(random, 8))];
+      const request = random.chance(removalChance)
+        ? ["VREM", "k", name]
+        : ["VADD", "k", ...vector, name, "M", 4, "EF", 10, "SETATTR", "x".repeat(random.below(99))];
+      for (const engine of [moved, still]) engine.must(...request);
+    };
+    for (const removalChance of [0.1, 0.9, 0.5]) {
+      for (let i = 0; i < 500; i++) write(0.1);
+      checks.moveLargeBlocks();
+      checks.beginFullDefrag();
+      while (moved.memory.defrag(5)) write(removalChance);
+      checks.checkAll();
+      expect(dumpOf(moved, "k")).toEqual(dumpOf(still, "k"));
+    }
+    expect(moved.emptyBytes()).toBe(still.emptyBytes());
+  }));

@@ -67,7 +67,7 @@ export abstract class RequestVector {
   /** Takes the vector of an element, as VEMB returns it. Returns false if out of memory. */
   static copyElement(set: VectorSet, id: u32, next: u32): bool {
     if (!RequestVector.begin(set.dimensions, next)) return false;
-    const stored = set.vectorAt(set.nodeOf(id));
+    const stored = set.vectorAt(id);
     dequantize(set.quantization, stored, set.dimensions, set.element(id).norm, RequestVector.floats);
     return true;
   }

@@ -80,7 +80,7 @@ export function vrandmember(): i32 {
 
 function replyDraws(set: VectorSet, count: u32): i32 {
   for (let i: u32 = 0; i < count; i++)
-    if (!replyItem(set.elementAt(randomBelow(set.count)).name)) return REFUSED_OUT_OF_MEMORY;
+    if (!replyItem(set.element(randomBelow(set.count)).name)) return REFUSED_OUT_OF_MEMORY;
   return 0;
 }
 
@@ -93,7 +93,7 @@ function replyDistinct(set: VectorSet, count: u32): i32 {
     let node = randomBelow(last + 1);
     if (graph.isVisited(node)) node = last;
     graph.visit(node);
-    if (!replyItem(set.elementAt(node).name)) return REFUSED_OUT_OF_MEMORY;
+    if (!replyItem(set.element(node).name)) return REFUSED_OUT_OF_MEMORY;
   }
   return 0;
 }

@@ -120,9 +120,9 @@ function replyRawVector(set: VectorSet, id: u32): i32 {
   const hasRange = set.quantization == Quantization.Int8;
   replyArray(hasRange ? 4 : 3);
   replySimple(quantizationName(set.quantization));
-  replyBulk(set.vectorAt(set.nodeOf(id)), set.rawBytes());
+  replyBulk(set.vectorAt(id), set.rawBytes());
   replyShortDouble(set.element(id).norm);
-  if (hasRange) replyShortDouble(set.rangeAt(set.nodeOf(id)));
+  if (hasRange) replyShortDouble(set.rangeAt(id));
   return 0;
 }
 
@@ -132,10 +132,9 @@ export function vlinks(): i32 {
   return readSet((set: VectorSet): i32 => {
     const id = findElement(set, 2);
     if (id == NO_ID) return replyNoElement();
-    const node = set.nodeOf(id);
-    replyArray(levelsOf(set.graph(), node));
-    for (let level = levelsOf(set.graph(), node); level-- != 0;)
-      if (!replyLinks(set, node, level, Args.count() == 4)) return REFUSED_OUT_OF_MEMORY;
+    replyArray(levelsOf(set.graph(), id));
+    for (let level = levelsOf(set.graph(), id); level-- != 0;)
+      if (!replyLinks(set, id, level, Args.count() == 4)) return REFUSED_OUT_OF_MEMORY;
     return 0;
   }, replyNoElement);
 }
@@ -147,11 +146,13 @@ function replyLinks(set: VectorSet, node: u32, level: u32, hasScores: bool): boo
   else replyArray(count);
   for (let i: u32 = 0; i < count; i++) {
     const other = neighbourAt(set.graph(), node, level, i);
-    if (!replyItem(set.elementAt(other).name)) return false;
+    if (!replyItem(set.element(other).name)) return false;
     if (!hasScores) continue;
     const metric = set.index().store.metric;
     const distance = distanceBetween(metric, set.vectorAt(node), set.vectorAt(other), set.vectorBytes());
-    replyShortDouble(1 - set.dissimilarity(distance));
+    // Redis rounds this score to 32 bits, unlike that of VSIM.
+    const score: f32 = 1 - set.dissimilarity(distance);
+    replyShortDouble(score);
   }
   return true;
 }
