@@ -54,13 +54,14 @@ export const ALL_QUERY_OPTIONS = Object.keys(QUERY_OPTIONS) as QueryOption[];
 
 export const withoutAt = (name: string): string => (name.startsWith("@") ? name.slice(1) : name);
 
-/** Reads the list after SORTBY. */
-export function readSortKeys(cursor: Cursor): NamedSortKey[] {
+/** Reads the list after SORTBY. @param needsAt false if a property may lack its `@` */
+export function readSortKeys(cursor: Cursor, needsAt = true): NamedSortKey[] {
   const order: NamedSortKey[] = [];
   for (const word of cursor.list("SORTBY")) {
-    if (word.startsWith("@")) order.push({ name: checkedName(word.slice(1)), isDescending: false });
-    else if (order.length > 0 && (isKeyword(word, "ASC") || isKeyword(word, "DESC")))
+    if (order.length > 0 && (isKeyword(word, "ASC") || isKeyword(word, "DESC")))
       order.at(-1)!.isDescending = isKeyword(word, "DESC");
+    else if (word.startsWith("@") || !needsAt)
+      order.push({ name: checkedName(withoutAt(word)), isDescending: false });
     else throw new ReplyError(`MISSING ASC or DESC after sort field (${echo(word)})`);
   }
   if (order.length > MAX_KEYS) throw overLimit(MAX_KEYS, "properties in SORTBY");
@@ -178,7 +179,7 @@ export class ClauseReader {
 
   #readOrder(): void {
     const { cursor } = this;
-    const order = readSortKeys(cursor);
+    const order = readSortKeys(cursor, this.command !== "FT.HYBRID");
     const max = cursor.accept("MAX") ? cursor.integer("MAX", 0, MAX_RESULTS) : 0;
     if (order.length === 0 && max === 0) return;
     const page = this.#page();

@@ -38,6 +38,7 @@ test.each([
   ['FILTER 3 "@n:[4 4]" POLICY ADHOC LOAD 1 @n', "3 | n 2 | n 4 | n 3"],
   ["COMBINE RRF 4 CONSTANT 0 YIELD_SCORE_AS s FILTER @s>1", "1 | __key b s 1.5"],
   ["LOAD 1 @n SORTBY 2 @n DESC LIMIT 0 1", "4 | n 4"],
+  ["LOAD 1 @n SORTBY 2 n DESC LIMIT 0 1", "4 | n 4"],
   ["GROUPBY 0 REDUCE SUM 1 @n AS s", "1 | s 10"],
 ])("%s", (words, table) => {
   expect(hybrid(`SEARCH fig VSIM @v $q ${words}`)).toBe(table);
