@@ -176,6 +176,7 @@ export const MODULE_FORMS: readonly Form[] = [
       ...INDEXED,
     },
     { requests: "FT.INFO items", ...INDEXED },
+    { requests: "SET other value; FT.DEL items other", name: "SET, FT.DEL", ...INDEXED },
     { requests: "FT._LIST", ...INDEXED },
     { requests: "FT.TAGVALS items kind", ...INDEXED },
     { requests: "FT.EXPLAIN items model#", ...INDEXED },

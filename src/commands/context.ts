@@ -440,6 +440,8 @@ export interface Search {
   describe(client: Client, command: "ft.aliaslist" | "ft.syndump", name: string, reply: Reply): void;
   readonly create: SearchHandler;
   readonly drop: SearchHandler;
+  /** Throws a ReplyError unless the selected database has an index or an alias of that name. */
+  requireIndex(client: Client, name: string): void;
   explain(client: Client, command: ExplainCommand, words: readonly string[], reply: Reply): void;
   readonly info: SearchHandler;
   readonly search: SearchHandler;

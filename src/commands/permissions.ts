@@ -42,10 +42,12 @@ export class PermissionCheck {
     private readonly table: CommandTable,
     private readonly databaseCount = Infinity,
   ) {
-    this.#accessOf = Int8Array.from(table.rows, ({ command: { keys, channels, databases, readsKey } }) =>
-      keys?.length !== 1 || channels !== undefined || databases !== undefined
-        ? OTHER_KEYS
-        : accessFor(keys[0]!.flags) | (readsKey === undefined ? 0 : READ),
+    this.#accessOf = Int8Array.from(
+      table.rows,
+      ({ command: { keys, channels, databases, wraps, readsKey } }) =>
+        keys?.length !== 1 || channels !== undefined || databases !== undefined || wraps !== undefined
+          ? OTHER_KEYS
+          : accessFor(keys[0]!.flags) | (readsKey === undefined ? 0 : READ),
     );
   }
 

@@ -243,7 +243,7 @@ const keyspace = {
   "hll-sparse-max-bytes": row(memory(), "3000"),
   "list-compress-depth": count(0, 0, INT_MAX),
   "list-max-listpack-size": count(-2, -INT_MAX - 1, INT_MAX, alias("list-max-ziplist-size")),
-  "search-default-dialect": count(1, 1, 2, { hidden: "row" }),
+  "search-default-dialect": count(1, 1, 4, { hidden: "row" }),
   "search-timeout": count(5000, 0, INT_MAX, { hidden: "row" }),
   "set-max-intset-entries": count(512, 0, LONG_MAX),
   "set-max-listpack-entries": count(128, 0, LONG_MAX, { hidden: "row" }),

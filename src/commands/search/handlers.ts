@@ -1,6 +1,7 @@
 // The handlers of the search commands. They check the number of arguments and call the search layer.
 import type { Args } from "../../engine/args.ts";
-import { ReplyError, wrongArgumentCount } from "../../resp/errors.ts";
+import { engine } from "../../engine/exports.ts";
+import { ReplyError, SYNTAX, wrongArgumentCount } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import type { AliasCommand } from "../../search/aliases.ts";
 import { writeName } from "../../search/results/reply.ts";
@@ -24,11 +25,12 @@ export function wordsOf(args: Args, command: string, minCount: number): string[]
 
 /**
  * Names the default dialect after the query, where a client's DIALECT overrides it. The shards receive these words, so
- * they all use this node's default.
+ * they all use this node's default. An aggregation uses at most dialect 2, because it refuses the later ones on JSON.
  */
-function withDialect({ admin }: Context["server"], words: string[]): string[] {
-  const dialect = admin.config.text("search-default-dialect");
-  return dialect === "1" ? words : words.toSpliced(2, 0, "DIALECT", dialect);
+function withDialect({ admin }: Context["server"], words: string[], kind: QueryKind = "search"): string[] {
+  const configured = Number(admin.config.text("search-default-dialect"));
+  const dialect = kind === "aggregate" ? Math.min(configured, 2) : configured;
+  return dialect === 1 || kind === "hybrid" ? words : words.toSpliced(2, 0, "DIALECT", String(dialect));
 }
 
 export function create({ client, server }: Context, args: Args, reply: Reply): void {
@@ -70,6 +72,14 @@ export function dropIndex({ client, server }: Context, args: Args, reply: Reply)
   server.search.drop(client, wordsOf(args, "FT.DROPINDEX", 1), reply);
 }
 
+/** As in RediSearch, the key need not be a document of the index, and DD has no effect. */
+export function deleteDocument(ctx: Context, args: Args, reply: Reply): void {
+  if (args.count > 4) throw wrongArgumentCount("FT.DEL");
+  if (args.count === 4 && !args.is(3, "DD")) throw SYNTAX;
+  ctx.server.search.requireIndex(ctx.client, args.latin1(1));
+  if (!ctx.run(engine.del, ["DEL", args.bytes(2)], 1)) reply.integer(0);
+}
+
 export function info({ client, server }: Context, args: Args, reply: Reply): void {
   server.search.info(client, wordsOf(args, "FT.INFO", 1), reply);
 }
@@ -79,7 +89,8 @@ export function search({ client, server }: Context, args: Args, reply: Reply): v
 }
 
 export function aggregate({ client, server }: Context, args: Args, reply: Reply): void {
-  server.search.aggregate(client, "aggregate", withDialect(server, wordsOf(args, "FT.AGGREGATE", 2)), reply);
+  const words = withDialect(server, wordsOf(args, "FT.AGGREGATE", 2), "aggregate");
+  server.search.aggregate(client, "aggregate", words, reply);
 }
 
 export function hybrid({ client, server }: Context, args: Args, reply: Reply): void {
@@ -114,13 +125,7 @@ export function profile({ client, server }: Context, args: Args, reply: Reply): 
   if (!args.is(isLimited ? 4 : 3, "QUERY")) throw new ReplyError("The QUERY keyword is expected");
   const query = words.toSpliced(1, isLimited ? 3 : 2);
   if (query.length < 2) throw wrongArgumentCount("FT.PROFILE");
-  server.search.profile(
-    client,
-    kind,
-    isLimited,
-    kind === "hybrid" ? query : withDialect(server, query),
-    reply,
-  );
+  server.search.profile(client, kind, isLimited, withDialect(server, query, kind), reply);
 }
 
 export function tagValues({ client, server }: Context, args: Args, reply: Reply): void {

@@ -1,6 +1,6 @@
 // Command table entries for the search commands. Their flags, arities and categories are those of RediSearch, so
 // each handler checks the number of its arguments.
-import { family } from "../family.ts";
+import { family, keyAt } from "../family.ts";
 import { config, configCommand } from "./config.ts";
 import {
   aggregate,
@@ -8,6 +8,7 @@ import {
   alter,
   create,
   cursor,
+  deleteDocument,
   describe,
   dropIndex,
   explain,
@@ -174,6 +175,19 @@ export const searchFamily = family("search", [
     coversCluster: true,
     usesDatabase: true,
     run: cursor,
+  },
+  {
+    name: "ft.del",
+    arity: -3,
+    flags: ["write", "module"],
+    keys: [keyAt(2, "RM", "delete")],
+    since: "1.0.0",
+    complexity: "That of DEL.",
+    summary: "Deletes a key, if the search index exists.",
+    syntax: "index key [DD]",
+    deprecated: { since: "2.0.0", replacedBy: "`DEL`" },
+    wraps: () => "del",
+    run: deleteDocument,
   },
   {
     name: "ft.dropindex",

@@ -1,7 +1,7 @@
 // The commands of RediSearch that slotmesh lacks. They have no rows, so COMMAND does not list them.
 import { ReplyError } from "../../resp/errors.ts";
 
-const NAMES = `ADD DEBUG DEL DICTADD DICTDEL DICTDUMP
+const NAMES = `ADD DEBUG DICTADD DICTDEL DICTDUMP
   DROP GET MGET SAFEADD SETPAYLOAD SPELLCHECK SYNADD
   _ALIASADDIFNX _ALIASDELIFX _ALTERIFNX _CREATEIFNX _DROPIFX _DROPINDEXIFX`;
 

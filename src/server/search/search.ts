@@ -143,6 +143,10 @@ export class NodeSearch implements Search {
     return undefined;
   }
 
+  requireIndex(client: Client, name: string): void {
+    this.#definition(client.database, name);
+  }
+
   create(client: Client, words: readonly string[], reply: Reply): void {
     if (this.#clusterOf(client.database)?.create(connectionOf(client), words) === true) return;
     const catalog = this.#writableCatalog(client);

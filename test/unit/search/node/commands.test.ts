@@ -26,6 +26,17 @@ test("FT.ALTER indexes the new fields of existing keys, also in a transaction", 
   expect(valueIn(must("FT.INFO i"), "attributes")).toHaveLength(4);
 });
 
+test("FT.DEL deletes a key, if the index exists and the user may run DEL on the key", () => {
+  expect(ask("FT.DEL missing d:1")).toContain("no such index");
+  expect(ask("FT.DEL i d:1 d:2")).toBe("-ERR syntax error");
+  for (const rules of ["~* +@all -del", "~d:2 +@all"]) {
+    must(`ACL SETUSER deleter reset on nopass ${rules}`);
+    expect(lineClient(node).ask("AUTH deleter any; FT.DEL i d:1")).toStartWith("-NOPERM");
+  }
+  expect([must("FT.DEL i d:1 DD"), must("FT.DEL i d:1"), must("EXISTS d:1")]).toEqual([1, 0, 0]);
+  expect(find()).toEqual(["d:2"]);
+});
+
 test("a search replies with an array in RESP2 and a map in RESP3", () => {
   const peer = new Peer(node);
   const search = (): string =>
@@ -67,7 +78,7 @@ test.each([
 
 test("only the supported commands are listed", () => {
   const names =
-    "_list aggregate aliasadd aliasdel aliaslist aliasupdate alter config create cursor dropindex explain explaincli hybrid info profile search syndump synupdate tagvals sugadd sugdel sugget suglen"
+    "_list aggregate aliasadd aliasdel aliaslist aliasupdate alter config create cursor del dropindex explain explaincli hybrid info profile search syndump synupdate tagvals sugadd sugdel sugget suglen"
       .split(" ")
       .map((name) => `ft.${name}`);
   expect(must("COMMAND LIST FILTERBY MODULE search")).toEqual(names);

@@ -30,13 +30,20 @@ test.each(["SEARCH i", "AGGREGATE i", "EXPLAIN i", "PROFILE i SEARCH QUERY"])(
   },
 );
 
+test.each([3, 4])("with the default dialect %d, only a search returns all matches of a path", (dialect) => {
+  must("FLUSHALL; FT.CREATE i ON JSON SCHEMA $[*] AS n NUMERIC; JSON.SET k $ [1,2]");
+  must(`FT.CONFIG SET DEFAULT_DIALECT ${dialect}`);
+  expect(must("FT.SEARCH i (*) RETURN 1 n")).toEqual([1, "k", ["n", "[1,2]"]]);
+  expect(must("FT.AGGREGATE i (*) LOAD 1 n")).toEqual([1, ["n", "1"]]);
+});
+
 test.each([
   ["GET", "wrong number of arguments"],
   ["SET TIMEOUT", "wrong number of arguments"],
   ["HELP TIMEOUT", "FT.CONFIG HELP is not supported"],
   ["GET MINPREFIX", "the option MINPREFIX is not supported"],
   ["SET * 1", "the option * is not supported"],
-  ["SET DEFAULT_DIALECT 3", "between 1 and 2"],
+  ["SET DEFAULT_DIALECT 5", "between 1 and 4"],
 ])("FT.CONFIG %s is an error", (words, error) => expect(ask(`FT.CONFIG ${words}`)).toContain(error));
 
 test.each([
