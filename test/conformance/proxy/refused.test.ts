@@ -44,7 +44,7 @@ test("the proxy refuses exactly the commands that its documentation lists", asyn
       .toSorted();
   };
   const text = readFileSync(`${ROOT}docs/operators/proxy/README.md`, "utf8").replaceAll("\n", " ");
-  const named = (before: string): string[] => text.split(before)[1]!.split(".")[0]!.split(", ");
+  const named = (before: string): string[] => text.split(before)[1]!.split(". ")[0]!.split(", ");
   expect(named("need `fan_out: true`: ")).toEqual(shown(refused.get("fan_out")!));
   expect(named("and are refused: ")).toEqual(shown(refused.get("single server")!));
 });
