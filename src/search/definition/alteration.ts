@@ -37,6 +37,18 @@ export function parseSynonymUpdate(definition: IndexDefinition, words: readonly 
   return withSynonyms(definition, [id, words.slice(cursor.position)]);
 }
 
-/** True if the schema and the options equal those of `base`, apart from further fields. */
-export const extendsDefinition = (definition: IndexDefinition, base: IndexDefinition): boolean =>
-  hasSameEntries({ ...definition, fields: definition.fields.slice(0, base.fields.length) }, base);
+/** True if a later definition contains the change from `base` to `changed`: its fields, synonyms and aliases. */
+export function containsChange(
+  later: IndexDefinition,
+  base: IndexDefinition,
+  changed: IndexDefinition,
+): boolean {
+  const movedAliases = new Set(base.aliases).symmetricDifference(new Set(changed.aliases));
+  return (
+    hasSameEntries({ ...later, fields: later.fields.slice(0, changed.fields.length) }, changed) &&
+    [...changed.synonyms].every(([id, words]) =>
+      new Set(words).isSubsetOf(new Set(later.synonyms.get(id))),
+    ) &&
+    [...movedAliases].every((alias) => later.aliases.includes(alias) === changed.aliases.includes(alias))
+  );
+}

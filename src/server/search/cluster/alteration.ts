@@ -1,13 +1,17 @@
 // Changes the fields, aliases or synonyms of indexes in a cluster, as a compare-and-set of their definitions.
 //
-// An arbiter decides between concurrent changes, and the loser starts again from the winner's definitions. The reply
-// waits until every master with slots has the change, so it also detects a rival that had another arbiter. A drop
-// wins over every change: see `supersedes`. A master stores both definitions of an alias's switch in one step.
-import { isSameLineage, isSameVersion, revisionNumberOf } from "../../../catalog/catalog.ts";
+// An arbiter decides between concurrent changes, and the loser starts again from the winner's definitions. Nodes can
+// disagree about the arbiter, so two rivals can get the same revision number. Only one of them ever reaches every master
+// with slots. Therefore a change builds only on definitions that have reached them all, and its reply waits for the same.
+//
+// A drop wins over every change: see `supersedes`. A master stores both definitions of an alias's switch in one step.
+import { isSameLineage, isSameVersion, revisionNumberOf, supersedes } from "../../../catalog/catalog.ts";
+import type { ClusterNode } from "../../../cluster/node.ts";
 import { randomHex } from "../../../io/random.ts";
 import { ReplyError } from "../../../resp/errors.ts";
-import type { CatalogEntry, IndexEntry } from "../../../search/catalog.ts";
-import { extendsDefinition } from "../../../search/definition/alteration.ts";
+import type { Catalog, CatalogEntry, IndexEntry } from "../../../search/catalog.ts";
+import { containsChange } from "../../../search/definition/alteration.ts";
+import type { IndexDefinition } from "../../../search/definition/model.ts";
 import type { Revision } from "../cluster-link.ts";
 import type { Operation } from "./operation.ts";
 import {
@@ -23,41 +27,61 @@ import {
 const CONTENDED = new ReplyError("TRYAGAIN other clients keep changing the index");
 
 export class Alteration {
+  readonly #unavailable: string;
+
   constructor(
     private readonly parts: QuorumParts,
     private readonly operation: Operation,
     private readonly revision: Revision,
-  ) {}
+  ) {
+    this.#unavailable = `TRYAGAIN ${revision.command.toUpperCase()} needs all masters with slots`;
+  }
 
   start(): void {
-    const { parts, operation } = this;
     const { command, names, changesIn } = this.revision;
-    const unavailable = `TRYAGAIN ${command.toUpperCase()} needs all masters with slots`;
-    const unconfirmed = `${unavailable}, and the change may still take effect`;
     const type = command === "ft.alter" ? "prepareExtended" : "prepareRelease5";
-    const prepare = (done: OnQuorum): void => lookUp(parts, operation, type, names, done);
-    this.#askAll(prepare, unavailable, (bases, masters) => {
+    const prepare = (done: OnQuorum): void => lookUp(this.parts, this.operation, type, names, done);
+    this.#askAll(prepare, this.#unavailable, (bases, masters, isUnanimous) => {
       const tieBreaker = randomHex(8);
       const entries = changesIn(bases).map((definition) => bases.revised(definition, tieBreaker));
-      const restart = (): void => this.#retry(CONTENDED, () => this.start());
-      const request = { type: "replace", entries: [...bases.entries(), ...entries] } as const;
-      askArbiter(parts, operation, masters, request, (stored) => {
-        if (stored === undefined) throw new ReplyError(unconfirmed);
-        if (!isSameVersion(stored.version, entries.at(-1)!.version)) return restart();
-        const write = (done: OnQuorum): void => askQuorum(parts, operation, { type: "write", entries }, done);
-        this.#askAll(write, unconfirmed, (winners) =>
-          entries.every((entry) => isApplied(entry, winners.get(entry.name)))
-            ? operation.end((reply) => reply.ok())
-            : restart(),
-        );
-      });
+      if (isUnanimous) return this.#replace(bases, entries, masters);
+      this.#write(bases.entries(), this.#unavailable, (newest) =>
+        newest.entries().some((entry) => supersedes(entry, bases.get(entry.name)))
+          ? this.#restart()
+          : this.#replace(bases, entries, masters),
+      );
     });
+  }
+
+  #replace(bases: Catalog, entries: readonly IndexEntry[], masters: readonly ClusterNode[]): void {
+    const unconfirmed = `${this.#unavailable}, and the change may still take effect`;
+    const request = { type: "replace", entries: [...bases.entries(), ...entries] } as const;
+    askArbiter(this.parts, this.operation, masters, request, (stored) => {
+      if (stored === undefined) throw new ReplyError(unconfirmed);
+      if (!isSameVersion(stored.version, entries.at(-1)!.version)) return this.#restart();
+      this.#write(entries, unconfirmed, (winners) =>
+        entries.every((entry) =>
+          isApplied(entry, bases.get(entry.name)!.definition!, winners.get(entry.name)),
+        )
+          ? this.operation.end((reply) => reply.ok())
+          : this.#restart(),
+      );
+    });
+  }
+
+  #write(entries: readonly CatalogEntry[], error: string, done: OnQuorum): void {
+    const request = { type: "write", entries } as const;
+    this.#askAll((onQuorum) => askQuorum(this.parts, this.operation, request, onQuorum), error, done);
+  }
+
+  #restart(): void {
+    this.#retry(CONTENDED, () => this.start());
   }
 
   /** Repeats `ask` until all masters with slots have responded. `done` receives only those. */
   #askAll(ask: (done: OnQuorum) => void, error: string, done: OnQuorum): void {
-    ask((newest, responders) => {
-      if (areAllMasters(this.parts, responders)) done(newest, responders.filter(hasSlots));
+    ask((newest, responders, isUnanimous) => {
+      if (areAllMasters(this.parts, responders)) done(newest, responders.filter(hasSlots), isUnanimous);
       else this.#retry(new ReplyError(error), () => this.#askAll(ask, error, done));
     });
   }
@@ -67,12 +91,16 @@ export class Alteration {
   }
 }
 
-/** Returns false if a rival change has replaced the entry. A rival has the same revision number. */
-function isApplied({ version, definition }: IndexEntry, stored: CatalogEntry | undefined): boolean {
+/** Returns false if a rival change, which has the same revision number, or a change on top of a rival has replaced the entry. */
+function isApplied(
+  { version, definition }: IndexEntry,
+  base: IndexDefinition,
+  stored: CatalogEntry | undefined,
+): boolean {
   // A concurrent drop counts as later than the change, because an alias has already left its former index.
   if (stored?.definition === undefined || !isSameLineage(stored.version, version)) return true;
   const isLater = revisionNumberOf(stored.version) > revisionNumberOf(version);
   return (
-    isSameVersion(stored.version, version) || (isLater && extendsDefinition(stored.definition, definition))
+    isSameVersion(stored.version, version) || (isLater && containsChange(stored.definition, base, definition))
   );
 }

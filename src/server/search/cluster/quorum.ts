@@ -19,8 +19,8 @@ export interface QuorumParts {
   readonly state: Readonly<ClusterState>;
 }
 
-/** Receives the newest entries in the responses, and the masters that have responded. */
-export type OnQuorum = (newest: Catalog, responders: readonly ClusterNode[]) => void;
+/** Receives the newest entries in the responses, the masters that have responded, and whether each of them has these entries. */
+export type OnQuorum = (newest: Catalog, responders: readonly ClusterNode[], isUnanimous: boolean) => void;
 
 export function askQuorum(parts: QuorumParts, operation: Operation, request: Request, done: OnQuorum): void {
   const masters = activeMasters(parts.state);
@@ -29,8 +29,17 @@ export function askQuorum(parts: QuorumParts, operation: Operation, request: Req
       throwIfFinal(masters[i]!, isUnknownOperation(response) ? OLDER_RELEASE : response);
     const responders = masters.filter((_, i) => responses[i]!.type === "entries");
     // The shards are counted now, because a master that was asked may have been replaced since.
-    if (responders.length > 0 && 2 * responders.filter(hasSlots).length >= countShardsWithSlots(parts.state))
-      return done(catalogOf(responses), responders);
+    if (
+      responders.length > 0 &&
+      2 * responders.filter(hasSlots).length >= countShardsWithSlots(parts.state)
+    ) {
+      const newest = catalogOf(responses);
+      return done(
+        newest,
+        responders,
+        responses.every((response) => response.type !== "entries" || hasAll(response, newest)),
+      );
+    }
     if (operation.retries.schedule(() => askQuorum(parts, operation, request, done))) return;
     const unresponsive = masters.filter((master) => !responders.includes(master));
     const failedMaster = unresponsive.find(hasSlots) ?? unresponsive[0];
@@ -54,6 +63,11 @@ function catalogOf(responses: readonly Response[]): Catalog {
   return catalog;
 }
 
+function hasAll(response: Response, newest: Catalog): boolean {
+  const own = catalogOf([response]);
+  return !newest.entries().some((entry) => supersedes(entry, own.get(entry.name)));
+}
+
 /**
  * Reads the entries that have one of the names, or have it as an alias. An index that is found by its alias is then
  * read by its name too, because the masters that have a later version without the alias have not returned it.
@@ -65,9 +79,9 @@ export function lookUp(
   names: readonly string[],
   done: OnQuorum,
 ): void {
-  askQuorum(parts, operation, { type, name: names[0]!, others: names.slice(1) }, (newest, responders) => {
+  askQuorum(parts, operation, { type, name: names[0]!, others: names.slice(1) }, (newest, ...rest) => {
     const found = newest.entries().flatMap(({ name }) => (names.includes(name) ? [] : name));
-    if (found.length === 0) done(newest, responders);
+    if (found.length === 0) done(newest, ...rest);
     else lookUp(parts, operation, type, [...names, ...found], done);
   });
 }

@@ -1,5 +1,7 @@
 // FT.ALTER in a cluster.
-import { expect } from "bun:test";
+import { expect, spyOn } from "bun:test";
+import { entriesOf } from "../../../../../src/search/cluster/messages.ts";
+import * as quorum from "../../../../../src/server/search/cluster/quorum.ts";
 import type { Server } from "../../server.ts";
 import { scenario } from "../../steps.ts";
 import {
@@ -71,4 +73,29 @@ scenario("nothing changes while a master is down", async (sim) => {
   absent.kill();
   expect(await add(master, "f")).toBe("-TRYAGAIN FT.ALTER needs all masters with slots");
   expect([master, other].map(fieldsOf)).toEqual([["n"], ["n"]]);
+});
+
+// Nodes disagree about the arbiter while they have different views of the masters.
+scenario("no confirmed alias or synonym is lost if each change has another arbiter", async (sim) => {
+  const cluster = await startWithIndex(sim, { replicas: 1 });
+  using _ = spyOn(quorum, "askArbiter").mockImplementation((parts, operation, masters, request, done) =>
+    parts.peers.ask(sim.random.pick(masters), request, 3000, (response) =>
+      operation.continue(() => done(entriesOf(response)[0])),
+    ),
+  );
+  const confirmed: string[] = [];
+  for (let round = 0; round < 20; round++)
+    await Promise.all(
+      cluster.servers.map(async (server, n) => {
+        const word = `w${round}x${n}`;
+        await sim.sleep(sim.random.unit() * 4);
+        const request = round % 2 === 0 ? `FT.SYNUPDATE i group ${word}` : `FT.ALIASADD ${word} i`;
+        if ((await attempt(server, request)) === "OK") confirmed.push(word);
+      }),
+    );
+  const lists = await Promise.all(
+    ["FT.SYNDUMP i", "FT.ALIASLIST i"].map((read) => run(cluster.servers[0]!, read)),
+  );
+  expect(confirmed.length).toBeGreaterThan(60);
+  expect(confirmed.filter((word) => !lists.flat().includes(word))).toEqual([]);
 });
