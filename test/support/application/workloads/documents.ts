@@ -11,6 +11,8 @@ import type { Interval, PortableContext, PortableKind, Workload } from "../workl
 
 const PREFIX = "app:document:";
 const INDEX = "documents";
+/** Searches use this name of the index, and aggregations its own name. */
+const ALIAS = "live-documents";
 const SCHEMA = "$.version AS version NUMERIC $.color AS color TAG $.title AS title TEXT";
 const COLORS = ["red", "green", "blue"];
 const WORDS = ["table", "chair", "lamp", "shelf", "sofa"];
@@ -45,7 +47,7 @@ const QUERIES: readonly Query[] = [
 
 const searchRequest = ({ text }: Query) => [
   "FT.SEARCH",
-  INDEX,
+  ALIAS,
   text,
   "RETURN",
   1,
@@ -243,6 +245,7 @@ export const documents: PortableKind = {
       (await admin.must<string[]>("FT._LIST")).includes(INDEX) ||
       admin.must("FT.CREATE", INDEX, "ON", "JSON", "PREFIX", 1, PREFIX, "SCHEMA", ...SCHEMA.split(" "));
     await eventually(create, SETTLE_MS, "the index exists");
+    await eventually(() => admin.must("FT.ALIASUPDATE", ALIAS, INDEX), SETTLE_MS, "the alias exists");
     return new DocumentWorkload(context);
   },
 };
