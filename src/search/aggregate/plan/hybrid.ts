@@ -82,6 +82,7 @@ export function parseHybrid(definition: IndexDefinition, words: readonly string[
     if (cursor.accept(ALIAS)) textAlias = cursor.word(ALIAS);
     else if (!reader.readQueryOption(["SCORER"], textWords)) break;
   }
+  parseOptions(textWords); // refuses a SCORER with parameters, before they are taken for the next clause
   const vector = readVectorClause(cursor);
   let combination = readCombination(new Cursor([]), undefined);
   let contributions: Contributions | undefined;

@@ -85,6 +85,7 @@ test.each([
 test.each([
   ["VSIM @v $q", "SEARCH keyword is required"],
   ["SEARCH fig", "VSIM argument is required"],
+  ["SEARCH fig SCORER 3 BM25 1.5 0.8 VSIM @v $q", "SCORER 3 is not supported"],
   ["SEARCH fig VSIM v $q", "Missing @ prefix"],
   ["SEARCH fig VSIM @n $q", "Expected a VECTOR field `n`"],
   ["SEARCH fig VSIM @v a", "expected a parameter name starting with $"],
