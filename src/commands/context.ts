@@ -434,6 +434,7 @@ export type QueryKind = "search" | "aggregate" | "hybrid";
 
 /** The search indexes. All texts are byte strings. */
 export interface Search {
+  readonly queries: SearchQueries;
   readonly alter: SearchHandler;
   alias(client: Client, command: AliasCommand, words: readonly string[], reply: Reply): void;
   readonly updateSynonyms: SearchHandler;
@@ -442,20 +443,24 @@ export interface Search {
   readonly drop: SearchHandler;
   /** Throws a ReplyError unless the selected database has an index or an alias of that name. */
   requireIndex(client: Client, name: string): void;
-  explain(client: Client, command: ExplainCommand, words: readonly string[], reply: Reply): void;
   readonly info: SearchHandler;
-  readonly search: SearchHandler;
-  readonly tagValues: SearchHandler;
-  aggregate(client: Client, kind: "aggregate" | "hybrid", words: readonly string[], reply: Reply): void;
-  /** `words` are the arguments of the wrapped command. */
-  profile(client: Client, kind: QueryKind, isLimited: boolean, words: readonly string[], reply: Reply): void;
-  readonly cursor: SearchHandler;
   /** REPLCONF SEARCH, the request of another node of the cluster. */
   readonly serve: SearchHandler;
   /** Returns the indexes that the client sees. @param isOwn true to exclude those of another database */
   names(client: Client, isOwn: boolean): { readonly database: number; readonly names: readonly string[] };
   /** Returns the words of the index's definition, or undefined if the client may neither describe nor drop it. */
   definitionFor(client: Client, database: number, name: string): readonly string[] | undefined;
+}
+
+/** The search commands that take a query, or read its results. */
+export interface SearchQueries {
+  readonly search: SearchHandler;
+  readonly tagValues: SearchHandler;
+  aggregate(client: Client, kind: "aggregate" | "hybrid", words: readonly string[], reply: Reply): void;
+  /** `words` are the arguments of the wrapped command. */
+  profile(client: Client, kind: QueryKind, isLimited: boolean, words: readonly string[], reply: Reply): void;
+  readonly cursor: SearchHandler;
+  explain(client: Client, command: ExplainCommand, words: readonly string[], reply: Reply): void;
 }
 
 /** Transaction state of clients: queued commands and watched keys. */

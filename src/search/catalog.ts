@@ -9,6 +9,7 @@ import {
 } from "../catalog/catalog.ts";
 import { stageOf } from "../engine/keyspace/staging.ts";
 import type { IndexDefinition } from "./definition/model.ts";
+import { noSuchIndex } from "./results/errors.ts";
 
 export type CatalogEntry = Entry<IndexDefinition>;
 
@@ -33,6 +34,13 @@ export class Catalog extends VersionedCatalog<IndexDefinition> {
   resolve(name: string): IndexEntry | undefined {
     const entry = this.get(name);
     return isIndex(entry) ? entry : this.indexesWithAlias(name)[0];
+  }
+
+  /** Like `resolve`, but throws the client's error if there is no such index. */
+  definitionOf(name: string): IndexDefinition {
+    const entry = this.resolve(name);
+    if (entry === undefined) throw noSuchIndex(name);
+    return entry.definition;
   }
 
   /**

@@ -85,22 +85,22 @@ export function info({ client, server }: Context, args: Args, reply: Reply): voi
 }
 
 export function search({ client, server }: Context, args: Args, reply: Reply): void {
-  server.search.search(client, withDialect(server, wordsOf(args, "FT.SEARCH", 2)), reply);
+  server.search.queries.search(client, withDialect(server, wordsOf(args, "FT.SEARCH", 2)), reply);
 }
 
 export function aggregate({ client, server }: Context, args: Args, reply: Reply): void {
   const words = withDialect(server, wordsOf(args, "FT.AGGREGATE", 2), "aggregate");
-  server.search.aggregate(client, "aggregate", words, reply);
+  server.search.queries.aggregate(client, "aggregate", words, reply);
 }
 
 export function hybrid({ client, server }: Context, args: Args, reply: Reply): void {
-  server.search.aggregate(client, "hybrid", wordsOf(args, "FT.HYBRID", 2), reply);
+  server.search.queries.aggregate(client, "hybrid", wordsOf(args, "FT.HYBRID", 2), reply);
 }
 
 export const explain =
   (command: ExplainCommand) =>
   ({ client, server }: Context, args: Args, reply: Reply): void =>
-    server.search.explain(
+    server.search.queries.explain(
       client,
       command,
       withDialect(server, wordsOf(args, command.toUpperCase(), 2)),
@@ -125,16 +125,16 @@ export function profile({ client, server }: Context, args: Args, reply: Reply): 
   if (!args.is(isLimited ? 4 : 3, "QUERY")) throw new ReplyError("The QUERY keyword is expected");
   const query = words.toSpliced(1, isLimited ? 3 : 2);
   if (query.length < 2) throw wrongArgumentCount("FT.PROFILE");
-  server.search.profile(client, kind, isLimited, withDialect(server, query, kind), reply);
+  server.search.queries.profile(client, kind, isLimited, withDialect(server, query, kind), reply);
 }
 
 export function tagValues({ client, server }: Context, args: Args, reply: Reply): void {
   if (args.count > 3) throw wrongArgumentCount("FT.TAGVALS");
-  server.search.tagValues(client, wordsOf(args, "FT.TAGVALS", 2), reply);
+  server.search.queries.tagValues(client, wordsOf(args, "FT.TAGVALS", 2), reply);
 }
 
 export function cursor({ client, server }: Context, args: Args, reply: Reply): void {
-  server.search.cursor(client, wordsOf(args, "FT.CURSOR", 3), reply);
+  server.search.queries.cursor(client, wordsOf(args, "FT.CURSOR", 3), reply);
 }
 
 /** REPLCONF SEARCH. */

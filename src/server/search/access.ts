@@ -3,7 +3,9 @@
 import { READ, READ_WRITE } from "../../acl/pattern-set.ts";
 import type { Selector } from "../../acl/selector.ts";
 import type { User, Users } from "../../acl/users.ts";
+import type { Client } from "../../commands/context.ts";
 import type { CommandTable } from "../../commands/table.ts";
+import type { Visibility } from "../../engine/search/model.ts";
 import { lowerAscii } from "../../resp/ascii.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import type { AliasCommand } from "../../search/aliases.ts";
@@ -17,6 +19,18 @@ export type SearchCommand =
 export class SearchAccess {
   /** @param commands the commands under their original names */
   constructor(private readonly commands: CommandTable) {}
+
+  /** Returns the documents on which a client's command may act. A replayed command has no limits. Throws like `patterns`. */
+  visibility(
+    client: Client,
+    command: SearchCommand,
+    definition: IndexDefinition,
+    database = client.database,
+  ): Visibility {
+    const isReplayed = client.kind === "master";
+    const keyPatterns = isReplayed ? undefined : this.patterns(client.user, command, definition, database);
+    return { slots: undefined, keyPatterns };
+  }
 
   /**
    * Returns the patterns of the keys that the user may read with `command`, or read and write if the command is a

@@ -1,21 +1,19 @@
-// Runs the search commands. In a cluster, a request for an index of database 0 first goes to the module that asks the
-// other nodes. The owner of a pinned database answers alone.
-import type { Client, ExplainCommand, QueryKind, Search } from "../../commands/context.ts";
+// Runs the search commands that create, change, describe and drop indexes. In a cluster, a request for an index of
+// database 0 first goes to the module that asks the other nodes. The owner of a pinned database answers alone.
+import type { Client, Search } from "../../commands/context.ts";
 import type { PinnedDatabases } from "../../engine/keyspace/pinned-databases.ts";
 import { stageOf } from "../../engine/keyspace/staging.ts";
 import type { Memory } from "../../engine/memory.ts";
-import type { Scan, Visibility } from "../../engine/search/model.ts";
+import type { Visibility } from "../../engine/search/model.ts";
 import { monotonicMs, nowMs } from "../../io/clock.ts";
 import { randomHex } from "../../io/random.ts";
 import type { Log } from "../../io/serving/log.ts";
 import { nameText } from "../../rdb/indexes/stored-index.ts";
 import { lowerAscii } from "../../resp/ascii.ts";
-import { LOADING, NOT_IN_STREAM, READ_ONLY_REPLICA, ReplyError, SYNTAX } from "../../resp/errors.ts";
+import { NOT_IN_STREAM, READ_ONLY_REPLICA, ReplyError, SYNTAX } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
-import { parseCursorRequest } from "../../search/aggregate/plan/cursor.ts";
-import { writeCursorReply } from "../../search/aggregate/reply.ts";
 import { type AliasCommand, aliasChanges } from "../../search/aliases.ts";
-import type { Catalog, Catalogs } from "../../search/catalog.ts";
+import type { Catalog } from "../../search/catalog.ts";
 import { tombstoneOf } from "../../catalog/reconciliation.ts";
 import { parseAlteration, parseSynonymUpdate } from "../../search/definition/alteration.ts";
 import { writeAliases, writeInfo, writeSynonyms } from "../../search/definition/info.ts";
@@ -24,36 +22,24 @@ import { parseDefinition } from "../../search/definition/parse.ts";
 import { definitionWords } from "../../search/definition/words.ts";
 import { checkPaths } from "../../search/documents/paths.ts";
 import { DocumentRules } from "../../search/documents/rules.ts";
-import { explain, linesOf } from "../../search/query/explanation.ts";
-import { parseSearch } from "../../search/query/parse.ts";
 import {
-  DATABASE_LEAVING,
   INDEX_EXISTS,
   indexNotFound,
   indexOfDatabaseZero,
-  noSuchIndex,
   UNKNOWN_INDEX,
 } from "../../search/results/errors.ts";
-import { writeResults } from "../../search/results/reply.ts";
-import { tagFieldOf, writeTags } from "../../search/results/tags.ts";
-import type { Conditions } from "../base/conditions.ts";
 import type { NodeRole } from "../base/role.ts";
 import { connectionOf } from "../connections/client.ts";
-import type { Router } from "../execution/router.ts";
-import type { BlockedClients } from "../pubsub/blocked-clients.ts";
 import type { ReplicationMaster } from "../replication/master.ts";
 import { requireCurrentReplicas, requireIndexingReplicas } from "../replication/pinned-replicas.ts";
 import type { Pauses } from "../writes/pauses.ts";
-import type { SearchAccess, SearchCommand } from "./access.ts";
-import type { AggregationKind, Aggregations } from "./aggregations.ts";
+import type { SearchCommand } from "./access.ts";
 import type { ClusterSearch, Revision } from "./cluster-link.ts";
-import type { Cursors } from "./cursors.ts";
 import { deferReply } from "./deferred-reply.ts";
 import type { DocumentDeletions } from "./deletions.ts";
-import { deadline, type Indexes } from "./indexes.ts";
+import { deadline } from "./indexes.ts";
 import type { IndexMaintenance } from "./maintenance.ts";
-import { Profile } from "./profile.ts";
-import type { IndexScope } from "./scope.ts";
+import { NodeQueries, type QueryParts } from "./queries.ts";
 
 /** FT.CREATE refuses more indexes in a database, because every write is compared with the prefixes of each. */
 const MAX_INDEXES = 1000;
@@ -79,29 +65,8 @@ const CANNOT_DELETE_AT_ONCE = new ReplyError(
   "ERR the documents cannot be deleted at once; run FT.DROPINDEX outside a transaction or a script",
 );
 
-interface ParsedQuery {
-  readonly queries?: readonly Scan[];
-  readonly limitMs: number;
-  /** Writes the reply, or throws a ReplyError. */
-  readonly run: (reply: Reply, isOverdue: () => boolean) => void;
-}
-
-function profiled(profile: Profile, parse: (definition: IndexDefinition) => ParsedQuery): typeof parse {
-  return profile.parser((definition) => {
-    const query = parse(definition);
-    return { ...query, run: (reply, isOverdue) => profile.write(reply, (out) => query.run(out, isOverdue)) };
-  });
-}
-
-interface SearchParts {
-  readonly access: SearchAccess;
-  readonly aggregations: Aggregations;
-  readonly blockedClients: BlockedClients;
-  readonly catalogs: Catalogs;
-  readonly conditions: Conditions;
-  readonly cursors: Cursors;
+interface SearchParts extends QueryParts {
   readonly deletions: DocumentDeletions;
-  readonly indexes: Indexes;
   readonly log: Log;
   readonly maintenance: IndexMaintenance;
   readonly master: Pick<ReplicationMaster, "replicas">;
@@ -109,16 +74,16 @@ interface SearchParts {
   readonly pauses: Pauses;
   readonly pinned: PinnedDatabases;
   readonly role: NodeRole;
-  readonly router: Pick<Router, "serves">;
-  readonly scope: IndexScope;
-  readonly scripting: { readonly busy: ReplyError | undefined };
 }
 
 export class NodeSearch implements Search {
   /** Upward link. */
   cluster: ClusterSearch | undefined;
+  readonly queries: NodeQueries;
 
-  constructor(private readonly parts: SearchParts) {}
+  constructor(private readonly parts: SearchParts) {
+    this.queries = new NodeQueries(parts, () => this.cluster);
+  }
 
   names(client: Client, isOwn: boolean): { database: number; names: string[] } {
     const database = isOwn ? client.database : this.parts.scope.ofDescription(client, "ft._list");
@@ -135,7 +100,7 @@ export class NodeSearch implements Search {
     const definition = this.#definition(database, name);
     for (const command of ["ft.info", "ft.dropindex"] as const)
       try {
-        this.#visibility(client, command, definition, database);
+        this.parts.access.visibility(client, command, definition, database);
         return definitionWords(definition);
       } catch (error) {
         if (!(error instanceof ReplyError)) throw error;
@@ -171,7 +136,7 @@ export class NodeSearch implements Search {
     if (definition.synonyms.size > 0) throw new ReplyError("Unknown argument `SYNONYMS`: use FT.SYNUPDATE");
     DocumentRules.check(definition);
     checkPaths(this.parts.memory, definition);
-    const { keyPatterns } = this.#visibility(client, "ft.create", definition);
+    const { keyPatterns } = this.parts.access.visibility(client, "ft.create", definition);
     if (definition.idleSeconds !== undefined && keyPatterns !== undefined) throw TEMPORARY_DENIED;
     if (this.parts.catalogs.count(client.database) >= MAX_INDEXES)
       throw new ReplyError(`Maximum number of indexes (${MAX_INDEXES}) reached`);
@@ -181,9 +146,9 @@ export class NodeSearch implements Search {
   alter(client: Client, [name = "", ...words]: readonly string[], reply: Reply): void {
     const database = this.parts.scope.ofDefinition(client, "ft.alter");
     const changesIn = (catalog: Catalog): IndexDefinition[] => {
-      const definition = definitionIn(catalog, name);
+      const definition = catalog.definitionOf(name);
       // A new field removes the documents whose values do not fit it, for all users.
-      if (this.#visibility(client, "ft.alter", definition, database).keyPatterns !== undefined)
+      if (this.parts.access.visibility(client, "ft.alter", definition, database).keyPatterns !== undefined)
         throw ALTER_DENIED;
       const altered = parseAlteration(definition, words);
       checkPaths(this.parts.memory, altered);
@@ -203,7 +168,7 @@ export class NodeSearch implements Search {
 
   updateSynonyms(client: Client, [name = "", ...words]: readonly string[], reply: Reply): void {
     const changesIn = (catalog: Catalog): IndexDefinition[] => {
-      const definition = definitionIn(catalog, name);
+      const definition = catalog.definitionOf(name);
       this.#requireAllKeys(client, "ft.synupdate", definition);
       return [parseSynonymUpdate(definition, words)];
     };
@@ -212,7 +177,7 @@ export class NodeSearch implements Search {
 
   /** Aliases and synonyms change the results of all users. */
   #requireAllKeys(client: Client, command: SearchCommand, definition: IndexDefinition): void {
-    if (this.#visibility(client, command, definition).keyPatterns !== undefined)
+    if (this.parts.access.visibility(client, command, definition).keyPatterns !== undefined)
       throw revisionDenied(command);
   }
 
@@ -231,30 +196,10 @@ export class NodeSearch implements Search {
     const database = this.parts.scope.ofQuery(client, command, name);
     const write = (out: Reply, catalog: Catalog): void => {
       const definition =
-        command === "ft.syndump" ? definitionIn(catalog, name) : catalog.get(name)?.definition;
+        command === "ft.syndump" ? catalog.definitionOf(name) : catalog.get(name)?.definition;
       if (definition === undefined) throw indexNotFound(name);
-      this.#visibility(client, command, definition, database);
+      this.parts.access.visibility(client, command, definition, database);
       (command === "ft.syndump" ? writeSynonyms : writeAliases)(out, definition);
-    };
-    if (this.#clusterOf(database)?.describe(connectionOf(client), name, write) !== true)
-      write(reply, this.parts.catalogs.of(database));
-  }
-
-  explain(
-    client: Client,
-    command: ExplainCommand,
-    [name = "", ...words]: readonly string[],
-    reply: Reply,
-  ): void {
-    const database = this.parts.scope.ofQuery(client, command, name);
-    const write = (out: Reply, catalog: Catalog): void => {
-      const definition = definitionIn(catalog, name);
-      this.#visibility(client, command, definition, database);
-      // RediSearch ends every line with a line break, and FT.EXPLAINCLI splits that text.
-      const lines = [...linesOf(explain(definition, parseSearch(definition, words))), ""];
-      if (command === "ft.explain") return out.bulkLatin1(lines.join("\n"));
-      out.array(lines.length);
-      for (const line of lines) out.simple(line);
     };
     if (this.#clusterOf(database)?.describe(connectionOf(client), name, write) !== true)
       write(reply, this.parts.catalogs.of(database));
@@ -298,7 +243,7 @@ export class NodeSearch implements Search {
     if (option !== undefined && option !== "dd") throw new ReplyError("Unknown argument");
     if (option === undefined && definition.idleSeconds === undefined) return undefined;
     if (definition.skipsInitialScan) throw MAY_HAVE_SKIPPED;
-    return this.#visibility(client, "ft.dropindex", definition);
+    return this.parts.access.visibility(client, "ft.dropindex", definition);
   }
 
   info(client: Client, words: readonly string[], reply: Reply): void {
@@ -308,111 +253,8 @@ export class NodeSearch implements Search {
       throw indexOfDatabaseZero(words[0]!);
     if (this.#clusterOf(database)?.info(connectionOf(client), words) === true) return;
     const definition = this.#definition(database, words[0]!);
-    const visibility = this.#visibility(client, "ft.info", definition, database);
+    const visibility = this.parts.access.visibility(client, "ft.info", definition, database);
     writeInfo(reply, definition, this.parts.indexes.of(database).stats(definition.name, visibility));
-  }
-
-  search(client: Client, words: readonly string[], reply: Reply, profile?: Profile): void {
-    const database = this.parts.scope.ofQuery(client, "ft.search", words[0]!);
-    if (this.#clusterOf(database)?.query(connectionOf(client), "search", words, profile) === true) return;
-    const indexes = this.parts.indexes.of(database);
-    this.#whenReady(client, database, words[0]!, reply, profile, (definition) => {
-      const visibility = this.#visibility(client, "ft.search", definition, database);
-      const request = parseSearch(definition, words.slice(1));
-      return {
-        queries: [request],
-        limitMs: indexes.timeLimitMs(request, visibility),
-        run: (out, isOverdue) =>
-          writeResults(out, request, indexes.search(definition.name, request, visibility, isOverdue)),
-      };
-    });
-  }
-
-  aggregate(
-    client: Client,
-    kind: AggregationKind,
-    words: readonly string[],
-    reply: Reply,
-    profile?: Profile,
-  ): void {
-    const { aggregations, indexes, scope } = this.parts;
-    const database = scope.ofQuery(client, `ft.${kind}`, words[0]!);
-    if (this.#clusterOf(database)?.query(connectionOf(client), kind, words, profile) === true) return;
-    const startedAtMs = monotonicMs();
-    this.#whenReady(client, database, words[0]!, reply, profile, (definition) => {
-      const request = aggregations.parse(client.user, kind, definition, words.slice(1), database);
-      const { plan, visibility } = request;
-      return {
-        queries: plan.queries,
-        limitMs: indexes.timeLimitMs(plan, visibility),
-        run: (out, isOverdue) => {
-          const part = aggregations.part(definition.name, plan, visibility, isOverdue, database);
-          aggregations.reply(out, request, [part], startedAtMs, isOverdue);
-        },
-      };
-    });
-  }
-
-  profile(client: Client, kind: QueryKind, isLimited: boolean, words: readonly string[], reply: Reply): void {
-    const profile = new Profile(isLimited);
-    if (kind === "search") this.search(client, words, reply, profile);
-    else this.aggregate(client, kind, words, reply, profile);
-  }
-
-  tagValues(client: Client, words: readonly string[], reply: Reply): void {
-    const database = this.parts.scope.ofQuery(client, "ft.tagvals", words[0]!);
-    if (this.#clusterOf(database)?.query(connectionOf(client), "tagvals", words) === true) return;
-    const indexes = this.parts.indexes.of(database);
-    this.#whenReady(client, database, words[0]!, reply, undefined, (definition) => {
-      const visibility = this.#visibility(client, "ft.tagvals", definition, database);
-      const field = tagFieldOf(definition, words[1]);
-      return {
-        limitMs: indexes.timeLimitMs(),
-        run: (out, isOverdue) =>
-          writeTags(out, [indexes.tags(definition.name, field, visibility, isOverdue)]),
-      };
-    });
-  }
-
-  cursor(client: Client, words: readonly string[], reply: Reply): void {
-    const request = parseCursorRequest(words);
-    const database = this.parts.scope.ofQuery(client, "ft.cursor", request.name);
-    if (this.cluster?.cursor(connectionOf(client), database, words) === true) return;
-    writeCursorReply(reply, request, this.parts.cursors.run(client.user, database, request));
-  }
-
-  /** Runs a query at once, or blocks the client until the index is ready. `parse` may throw a ReplyError. */
-  #whenReady(
-    client: Client,
-    database: number,
-    name: string,
-    reply: Reply,
-    profile: Profile | undefined,
-    parseQuery: (definition: IndexDefinition) => ParsedQuery,
-  ): void {
-    const parse = profile === undefined ? parseQuery : profiled(profile, parseQuery);
-    const { blockedClients, conditions, router, scripting } = this.parts;
-    const indexes = this.parts.indexes.of(database);
-    const definition = this.#definition(database, name);
-    const { limitMs, run } = parse(definition);
-    const isOverdue = deadline(limitMs);
-    if (
-      indexes.prepare(definition.name, undefined, client.cannotBlock ? isOverdue : undefined) ||
-      client.cannotBlock
-    )
-      return run(reply, isOverdue);
-
-    const isOwner = database !== 0 && router.serves(database, 0);
-    const write = (later: Reply): void => {
-      if (isOwner && !router.serves(database, 0)) throw DATABASE_LEAVING;
-      if (scripting.busy !== undefined) throw scripting.busy;
-      if (conditions.isLoading) throw LOADING; // a full sync has emptied the catalog
-      // The index and the user's rules may have changed while the client waited.
-      const current = parse(this.#definition(database, name));
-      current.run(later, deadline(current.limitMs));
-    };
-    const cancel = indexes.whenReady(definition.name, () => answer(write));
-    const answer = deferReply(blockedClients, connectionOf(client), limitMs, write, cancel);
   }
 
   serve(client: Client, words: readonly string[], reply: Reply): void {
@@ -425,20 +267,7 @@ export class NodeSearch implements Search {
   }
 
   #definition(database: number, name: string): IndexDefinition {
-    return definitionIn(this.parts.catalogs.of(database), name);
-  }
-
-  #visibility(
-    client: Client,
-    command: SearchCommand,
-    definition: IndexDefinition,
-    database = client.database,
-  ): Visibility {
-    const isReplayed = client.kind === "master";
-    const keyPatterns = isReplayed
-      ? undefined
-      : this.parts.access.patterns(client.user, command, definition, database);
-    return { slots: undefined, keyPatterns };
+    return this.parts.catalogs.of(database).definitionOf(name);
   }
 
   /** Throws on a writable replica, which must keep its master's definitions. */
@@ -483,11 +312,4 @@ export class NodeSearch implements Search {
       deletions.start(definition, { slots: undefined, keyPatterns: undefined }, done, database);
     }
   }
-}
-
-/** @param name that of an index or of an alias */
-function definitionIn(catalog: Catalog, name: string): IndexDefinition {
-  const entry = catalog.resolve(name);
-  if (entry === undefined) throw noSuchIndex(name);
-  return entry.definition;
 }
