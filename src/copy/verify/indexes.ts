@@ -1,15 +1,14 @@
-// Compares the search indexes of the two sides by name and aliases, and by definition if both sides are stored data.
-import { aliasesIn } from "../../search/definition/words.ts";
+// Compares the search indexes of the two sides by name, aliases and synonyms, and by definition if both sides are stored data.
+import { aliasesIn, definitionWords, synonymClausesIn } from "../../search/definition/words.ts";
 import { indexId, type IndexName, namesText } from "../index-names.ts";
 import { type CopiedIndex, copiedText, type SourceIndexes } from "../source/indexes.ts";
-import type { LiveIndex } from "../source/live/indexes.ts";
 import type { IndexComparison, IndexDifference, Side, SideName } from "./model.ts";
 
 interface ComparedIndex extends IndexName {
   /** The definition. A live side has only the names. */
   readonly text?: string;
-  /** Undefined for a live side that lists no definitions. */
-  readonly aliases: readonly string[] | undefined;
+  /** The stored words after the name. Undefined for a live side that lists no definitions. */
+  readonly options: readonly string[] | undefined;
 }
 
 /** Returns the indexes by `indexId`, or undefined if the side denies FT._LIST. */
@@ -19,14 +18,10 @@ function indexesOf(
 ): Map<string, ComparedIndex> | undefined {
   const copied = (index: CopiedIndex): ComparedIndex => ({
     ...index,
-    aliases: index.definition.aliases,
+    options: definitionWords(index.definition).slice(1),
     text: copiedText(index),
   });
-  const live = (index: LiveIndex): ComparedIndex => ({
-    ...index,
-    aliases: index.options && aliasesIn(index.options),
-  });
-  const indexes = masters === undefined ? stored.copied().map(copied) : indexNames?.map(live);
+  const indexes = masters === undefined ? stored.copied().map(copied) : indexNames;
   return indexes && new Map(indexes.map((index) => [indexId(index), index]));
 }
 
@@ -48,16 +43,22 @@ export function compareIndexes(
   const differences = [...all].flatMap(([id, { database, name }]): IndexDifference[] => {
     if (!a.has(id) || !b.has(id))
       return [{ database, name, kind: a.has(id) ? "missing in B" : "missing in A" }];
-    const [ours, theirs] = [a.get(id)!.aliases, b.get(id)!.aliases];
-    if (ours && theirs && JSON.stringify(ours) !== JSON.stringify(theirs))
-      return [{ database, name, kind: "aliases" }];
+    const [ours, theirs] = [a.get(id)!.options, b.get(id)!.options];
+    const differsIn = (part: (words: readonly string[]) => string[]): boolean =>
+      ours !== undefined &&
+      theirs !== undefined &&
+      JSON.stringify(part(ours)) !== JSON.stringify(part(theirs));
+    if (differsIn(aliasesIn)) return [{ database, name, kind: "aliases" }];
+    if (differsIn(synonymClausesIn)) return [{ database, name, kind: "synonyms" }];
     const [x, y] = [a.get(id)!.text, b.get(id)!.text];
     return x === undefined || y === undefined || x === y ? [] : [{ database, name, kind: "definition" }];
   });
-  if (sides.A.masters !== undefined || sides.B.masters !== undefined)
+  if ([...a.values(), ...b.values()].some(({ options }) => options === undefined))
     notes.push(
-      "The search indexes of a running server are compared only by name, and on slotmesh by their aliases.",
+      "The search indexes of a running server are compared only by name. On slotmesh, allow +ft.info to compare their aliases and synonyms.",
     );
+  else if (sides.A.masters !== undefined || sides.B.masters !== undefined)
+    notes.push("The search indexes of a running server are compared only by name, aliases and synonyms.");
   // A successful copy may have left out these indexes: see `indexesLeftOut` and `TargetIndexes`.
   const hasRediSearch = (side: Side): boolean => side.isForeign === true && side.indexNames?.length !== 0;
   const excusesAll = stored.A.skipsUnsupported || hasRediSearch(sides.A) || hasRediSearch(sides.B);

@@ -73,7 +73,7 @@ export interface LibraryDifference {
 }
 
 export interface IndexDifference extends IndexName {
-  readonly kind: `missing in ${SideName}` | "aliases" | "definition";
+  readonly kind: `missing in ${SideName}` | "aliases" | "synonyms" | "definition";
 }
 
 export interface IndexComparison {

@@ -21,6 +21,14 @@ export function definitionWords(definition: IndexDefinition): string[] {
 export const aliasesIn = ([first, count, ...rest]: readonly string[]): string[] =>
   first === "ALIASES" ? rest.slice(0, Number(count)) : [];
 
+/** Returns the SYNONYMS clauses in the words that follow the name. Equal synonyms have equal clauses. */
+export function synonymClausesIn(words: readonly string[]): string[] {
+  const start = words[0] === "ALIASES" ? 2 + aliasesIn(words).length : 0;
+  let end = start;
+  while (words[end] === "SYNONYMS") end += 3 + Math.max(Number(words[end + 2]), 0);
+  return words.slice(start, end);
+}
+
 /** Returns the arguments of FT.CREATE. The entries of an index depend only on these. */
 export function creationWords(definition: IndexDefinition): string[] {
   const { name, keyType, prefixes, defaultScore, language, hints, stopWords, idleSeconds, fields } =

@@ -183,7 +183,7 @@ async function addSynonymsAndAlias(): Promise<void> {
   await onFirst(single, "FT.ALIASADD live cars");
 }
 
-test("a backup, a restore and an import keep aliases and synonyms, and verify compares aliases", async () => {
+test("a backup, a restore and an import keep aliases and synonyms, and verify compares both", async () => {
   await addSynonymsAndAlias();
   const path = join(tempDir(scope), "backup");
   await takeBackup(single.target, path);
@@ -200,8 +200,21 @@ test("a backup, a restore and an import keep aliases and synonyms, and verify co
     expect(await onFirst(cluster, "FT.SEARCH live car NOCONTENT")).toEqual([1, "c"]);
     expect(await compare()).toMatchObject({ ok: true });
   }
+  await onFirst(cluster, "FT.SYNUPDATE live g van");
+  expect(await compare()).toMatchObject({
+    ok: false,
+    indexDifferences: [{ name: "cars", kind: "synonyms" }],
+  });
   await onFirst(cluster, "FT.ALIASDEL live");
   expect(await compare()).toMatchObject({ ok: false, indexDifferences: [{ name: "cars", kind: "aliases" }] });
+});
+
+test("verify reports that it cannot compare aliases and synonyms without FT.INFO", async () => {
+  const { source } = await asUser(single, "~* +@all -ft.info -ft.dropindex");
+  const { notes } = await verify({ server: source }, { server: single.target }, ALL, new RecordingUi());
+  expect(notes).toContainEqual(
+    expect.stringContaining("allow +ft.info to compare their aliases and synonyms"),
+  );
 });
 
 test("only --replace moves an alias of the target", async () => {
