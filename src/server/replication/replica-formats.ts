@@ -16,7 +16,7 @@ import { VALKEY_FORMAT_RELEASE } from "../../replication/rdb-support.ts";
 import type { Snapshots } from "../persistence/snapshots.ts";
 import { addressOf, MAX_ADDRESSES, type ReplicaLink } from "./replica-link.ts";
 import { ReplicaTypes, type ReplicaTypesParts } from "./replica-types.ts";
-import { pinnedSyncObstacle } from "./pinned-replicas.ts";
+import { losesIndexes, pinnedSyncObstacle } from "./pinned-replicas.ts";
 import type { Keys } from "../../engine/keys.ts";
 
 const FIRST_DELAY_MS = 2000;
@@ -28,6 +28,8 @@ const LACKS_NACK =
   "XNACK was propagated, and a replica other than Redis 8.8 skips it, together with the rest of its transaction or script. Stop using XNACK, and give the replica a full sync before you promote it";
 const LACKS_IDEMPOTENCE =
   "XADD with IDMP or IDMPAUTO, or XCFGSET, was propagated, and only Redis 8.6 and later can apply it. Stop using idempotent producers, and give the replica a full sync before you promote it";
+const LOSES_INDEXES =
+  "It runs an earlier release of slotmesh, which loses the search indexes outside database 0. Upgrade it, and give it a full sync before you promote it";
 
 interface ReplicaFormatsParts extends ReplicaTypesParts {
   readonly config: Config;
@@ -95,6 +97,7 @@ export class ReplicaFormats {
       ...(isOlder && link.nackCount !== nackCount ? [LACKS_NACK] : []),
       ...(isOlder && link.idempotentWriteCount !== idempotentWriteCount ? [LACKS_IDEMPOTENCE] : []),
       ...(this.#isTooOld(link) ? [TOO_OLD] : []),
+      ...(losesIndexes(this.parts.keys.pinned, link) ? [LOSES_INDEXES] : []),
     ];
     if (reasons.length === 0) return;
     if (!this.#warn(link, `The data of replica ${addressOf(link)} may differ: ${reasons.join(". ")}`)) return;

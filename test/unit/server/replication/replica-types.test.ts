@@ -209,3 +209,18 @@ test("a replica runs a sketch command that is too slow for its own clients", () 
   expect(stopOf(node, request)).toBeUndefined();
   expect(new Peer(node).must("TOPK.COUNT", "top", "a")).toContain(":6000");
 });
+
+test("a single server names a replica of release 0.4.0 once a database other than 0 has an index", async () => {
+  const node = bareNode(scope, { save: "", "repl-diskless-sync-delay": "0", "cluster-enabled": "no" });
+  await attach(node, EARLIER_SLOTMESH);
+  await attach(node, SLOTMESH, 7002);
+  const client = new Peer(node);
+  const namedAfterCreating = (database: number): string[] => {
+    client.must("SELECT", database);
+    client.must("FT.CREATE", "i", "SCHEMA", "t", "TEXT");
+    node.replication.master.tick();
+    return logOf(node).match(/\S+(?= may differ: .* loses the search indexes)/g) ?? [];
+  };
+  expect(namedAfterCreating(0)).toEqual([]);
+  expect(namedAfterCreating(3)).toEqual(["127.0.0.1:7001"]);
+});
