@@ -14,10 +14,12 @@ const NAMES: ReadonlySet<string> = new Set(
 /** The categories and commands of the modules that are distributed with Redis 8 and Valkey. */
 const MODULE_CATEGORY = /^[+-]@(json|search|bloom|cuckoo|cms|topk|tdigest|timeseries)$/i;
 const MODULE_COMMAND = /^[+-](json|_?ft|search|bf|cf|cms|topk|tdigest|ts|timeseries)\.\w+(\|\w+)?$/i;
+const VECTOR_SET_COMMAND =
+  /^[+-]v(add|card|dim|emb|getattr|info|ismember|links|randmember|range|rem|setattr|sim)$/i;
 
 /** True for a rule such as `+@json` or `-cf.add`, whether or not slotmesh has that module's commands. */
 export const isModuleRule = (rule: string): boolean =>
-  MODULE_CATEGORY.test(rule) || MODULE_COMMAND.test(rule);
+  MODULE_CATEGORY.test(rule) || MODULE_COMMAND.test(rule) || VECTOR_SET_COMMAND.test(rule);
 
 export const isPeerOnlyRule = (rule: string): boolean =>
   /^[+-]/.test(rule) && NAMES.has(lowerAscii(rule.slice(1)));
