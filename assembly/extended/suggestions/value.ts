@@ -109,7 +109,7 @@ export class Suggestions {
       for (let i: u32 = 0; i < count; i++) Suggestion.free(Leaf.item(leaf, i));
       this.count -= count;
       freed += count;
-      releaseTree(this.tree(), 1);
+      if (releaseTree(this.tree(), 1)) break;
     }
     return this.treeRoot == 0;
   }

@@ -80,7 +80,7 @@ export function loadField(set: VectorSet): i32 {
     return loadText(set.matrix, set.matrixBytes());
   if (loader.part == Part.Name && set.count == loader.elementCount) {
     if (!Field.isEnd() || !finishRestoration(set.graph())) return RDB_PAYLOAD_DAMAGED;
-    releaseLoader(set, u32.MAX_VALUE);
+    assert(releaseLoader(set, u32.MAX_VALUE));
     return 0;
   }
   if (loader.part == Part.Attributes && !(loader.flags & HAS_ATTRIBUTES)) loader.part++;

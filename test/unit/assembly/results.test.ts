@@ -54,6 +54,8 @@ const IGNORABLE_RESULTS = new Set([
   // A budget stays exceeded, so a later call returns the refusal.
   "Budget.spend",
   "Budget.charge",
+  // A query stays failed after it has run out of memory, and an operand without a word takes no part in a slop.
+  "addOperand",
   // The caller of this function knows that the iteration has not ended.
   "nextCell",
   // These functions are best effort: work that is skipped for lack of memory is retried later.
@@ -92,12 +94,19 @@ function isCall(node: unknown): node is SyntaxNode {
   return (node as SyntaxNode).kind === KIND["Call"];
 }
 
+/** True for the expression that is the whole body of an arrow function with a result. */
+function isReturned(node: SyntaxNode, parent: SyntaxNode | undefined): boolean {
+  if (parent?.kind !== KIND["FunctionDeclaration"] || parent["body"] !== node) return false;
+  return textOf((parent["signature"] as SyntaxNode)["returnType"] as SyntaxNode) !== "void";
+}
+
 test("no return value of an engine function is ignored", () => {
   const dropped: string[] = [];
   for (const { statements } of files)
     for (const statement of statements)
-      visit(statement, (node) => {
+      visit(statement, (node, parent) => {
         if (node.kind !== KIND["Expression"] || !isCall(node["expression"])) return;
+        if (isReturned(node, parent)) return;
         const called = resolveCallee(node["expression"]);
         if (called === undefined || called.returns === "void" || IGNORABLE_RESULTS.has(called.name)) return;
         dropped.push(`${locationOf(node)} ${textOf(node)} returns ${called.returns}`);

@@ -19,7 +19,7 @@ const MAX_REPEATED_DRAWS: i64 = 1 << 24;
 
 /** Returns an integer argument that has been validated. */
 function integerAt(index: u32): i64 {
-  parse(Args.ptr(index), Args.length(index));
+  assert(parse(Args.ptr(index), Args.length(index)));
   return parsedInteger;
 }
 
