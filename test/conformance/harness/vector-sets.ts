@@ -97,9 +97,9 @@ async function elementsOf(client: Client, key: Argument): Promise<string[]> {
 export const sampleProbe = (args: readonly Argument[]): Probe =>
   probeOf(args, async (reply, client) => {
     const [sample, elements] = [leavesOf(reply).map(textOf), await elementsOf(client, args[1]!)];
-    const strangers = sample.filter((element) => !elements.includes(element));
+    const unknown = sample.filter((element) => !elements.includes(element));
     const repetitions = Number(args[2]) < 0 ? 0 : sample.length - new Set(sample).size;
-    return `${formOf(reply)}, strangers: [${strangers.join()}], repetitions: ${repetitions}`;
+    return `${formOf(reply)}, unknown: [${unknown.join()}], repetitions: ${repetitions}`;
   });
 
 /** VLINKS returns a list for each level, with distinct other elements of the set, and the scores that VSIM gives them. */

@@ -74,8 +74,8 @@ for (const kind of ["slotmesh", ...PEERS] as const) {
     });
 
     test("answers or refuses the commands without keys", async () => {
-      // The proxy names the modules whose commands its shards have. The peers have neither JSON nor Bloom filters.
-      const modules = kind === "slotmesh" ? await clients.reference.ask("MODULE", "LIST") : [];
+      // The proxy names the modules whose commands its shards have. Redis has only vector sets, and Valkey has none of them.
+      const modules = kind === "valkey" ? [] : await clients.reference.ask("MODULE", "LIST");
       await eventually(async () => Bun.deepEquals(await clients.cluster.ask("MODULE", "LIST"), modules));
       await clients.cluster.ok("CLIENT", "CAPA", "redirect");
       for (const request of [

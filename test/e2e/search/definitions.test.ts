@@ -110,7 +110,8 @@ test("a replica follows RediSearch, and stops with its data at a definition that
   const replica = await replicaServer.connect();
   let link: Socket | undefined;
   const fake = await startFakeMaster(scope, (socket, attempt) => {
-    const rdb = rdbWith(indexesRecord(26, attempt === 0 ? saved : { ...saved, filter: "1" }));
+    const fields = attempt === 0 ? saved.fields : [{ name: "g", type: "GEOSHAPE" } as const];
+    const rdb = rdbWith(indexesRecord(26, { ...saved, fields }));
     link = socket;
     socket.write(Buffer.concat([Buffer.from(`+FULLRESYNC ${"a".repeat(40)} 0\r\n$${rdb.length}\r\n`), rdb]));
   });
@@ -136,7 +137,7 @@ test("a replica follows RediSearch, and stops with its data at a definition that
   expect(await find(replica, "saved")).toEqual([1, "k"]);
 
   link!.write(streamOf("EXEC", "_FT._CREATEIFNX shapes SCHEMA g GEOSHAPE"));
-  await untilField("master_sync_error", "search index saved: FT.CREATE does not support FILTER");
+  await untilField("master_sync_error", "search index saved: FT.CREATE does not support GEOSHAPE");
   expect(await namesOf(replica)).toEqual(["queued", "saved", "verbatim"]);
   await replica.ok("REPLICAOF", "NO", "ONE");
   expect(await namesInAof(replica)).toEqual(["queued", "saved", "verbatim"]);

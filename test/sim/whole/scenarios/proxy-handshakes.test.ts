@@ -36,7 +36,7 @@ scenario("INFO and ROLE describe the owner", async (sim) => {
   const lines = (info: unknown) =>
     String(info).match(/^(run_id|os|connected_slaves|master_replid|module):.*/gm);
   const info = await client.must("INFO");
-  expect(lines(info)).toHaveLength(8);
+  expect(lines(info)).toHaveLength(9);
   expect(lines(info)).toEqual(lines(await owner.must("INFO", "everything")));
   expect(info).toMatch(/^redis_mode:standalone\r[^]*^cluster_enabled:0\r/m);
   expect(await client.call("ROLE")).toEqual([
