@@ -96,7 +96,7 @@ function isCall(node: unknown): node is SyntaxNode {
 
 /** True for the expression that is the whole body of an arrow function with a result. */
 function isReturned(node: SyntaxNode, parent: SyntaxNode | undefined): boolean {
-  if (parent?.kind !== KIND["FunctionDeclaration"] || parent["body"] !== node) return false;
+  if (parent?.["body"] !== node || parent.kind !== KIND["FunctionDeclaration"]) return false;
   return textOf((parent["signature"] as SyntaxNode)["returnType"] as SyntaxNode) !== "void";
 }
 
