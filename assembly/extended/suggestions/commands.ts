@@ -9,6 +9,7 @@ import {
   STATE_RESULT_PTR,
 } from "../../abi";
 import { parseDouble, parsedDouble } from "../../base/double";
+import { isReplayed } from "../../base/replay";
 import { free } from "../../heap/heap";
 import { Candidates } from "../../heap/queue";
 import { removeFound } from "../../keyspace/slottable";
@@ -27,6 +28,7 @@ import {
 import { findForRead, findForWrite, placeOrDispose, reportChange } from "../request";
 import { Key, Payload, Suggestion } from "./entry";
 import { MAX_PREFIX_BYTES, best, findBest, setPrefix } from "./lookup";
+import { lengthBeforeNul } from "./text";
 import { NO_RANK, SUGGESTIONS, Suggestions } from "./value";
 
 const MAX_ADD_ARGUMENTS: u32 = 7;
@@ -50,6 +52,9 @@ export function ftSugadd(): i32 {
   const found = findForWrite();
   if (found != 0 && !SUGGESTIONS.isKindOf(found)) return REFUSED_WRONG_TYPE;
   if (!parseDouble(Args.ptr(3), Args.length(3))) return refuse("ERR invalid score");
+  // RediSearch ignores or cuts such a text without an error, and replicates the command.
+  if (!isReplayed() && !isStoredWhole(Args.ptr(2), Args.length(2)))
+    return refuse("ERR a suggestion has at most 255 letters and 512 bytes, and no NUL byte");
   const entry = found != 0 ? found : SUGGESTIONS.createEntry(Args.ptr(1), Args.length(1));
   if (entry == 0) return REFUSED_OUT_OF_MEMORY;
   const dictionary = recordOf<Suggestions>(entry);
@@ -60,6 +65,11 @@ export function ftSugadd(): i32 {
   reportChange();
   replyInteger(count);
   return 1;
+}
+
+/** An empty text is never stored, but nothing of it is lost. */
+function isStoredWhole(text: usize, bytes: u32): bool {
+  return bytes == 0 || (Key.set(text, bytes) && lengthBeforeNul(text, bytes) == bytes);
 }
 
 /** Without a payload, or with an empty one, a suggestion keeps its previous payload. Returns a status. */

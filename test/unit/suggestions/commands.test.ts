@@ -1,6 +1,7 @@
 // The replies, limits, case folding and RDB form of suggestion dictionaries.
 import "../../support/debug-engine.ts";
 import { beforeEach, expect, test } from "bun:test";
+import { EXPIRED_ALIVE, STATE_KEEP_EXPIRED } from "../../../assembly/abi.ts";
 import { BloomEngine } from "../../support/bloom/engine.ts";
 import { checkFullMemory, checkMutations } from "../../support/bloom/sketch-checks.ts";
 import { seeded } from "../../support/random.ts";
@@ -52,9 +53,27 @@ test("a missing key is an empty dictionary, and the last deletion deletes the ke
   expect(["EXISTS k", "FT.SUGLEN k", "FT.SUGGET k h"].map(send)).toEqual([0, 0, []]);
 });
 
-test("an empty or too long text is ignored, and a NUL ends a text", () => {
-  const texts = ["", "a".repeat(256), "日".repeat(171), "hell\0o", "A".repeat(255), "É".repeat(255)];
-  expect(texts.map((text) => engine.reply("FT.SUGADD", "k", text, 1))).toEqual([2, 2, 2, 2, 3, 4]);
+const ODD_TEXTS = ["", "a".repeat(256), "日".repeat(171), "hell\0o", "A".repeat(255), "É".repeat(255)];
+
+test("a client's text that would be ignored or cut is refused", () => {
+  const refused = "-ERR a suggestion has at most 255 letters and 512 bytes, and no NUL byte";
+  expect(ODD_TEXTS.map((text) => engine.reply("FT.SUGADD", "k", text, 1))).toEqual([
+    2,
+    refused,
+    refused,
+    refused,
+    3,
+    4,
+  ]);
+  expect([engine.reply("FT.SUGADD", "new", ODD_TEXTS[1]!, 1), send("EXISTS new")]).toEqual([refused, 0]);
+});
+
+test("in a replayed command, an empty or too long text is ignored, and a NUL ends a text", () => {
+  const mode = engine.memory.getU32(STATE_KEEP_EXPIRED);
+  engine.memory.setU32(STATE_KEEP_EXPIRED, EXPIRED_ALIVE);
+  const replies = ODD_TEXTS.map((text) => engine.reply("FT.SUGADD", "k", text, 1));
+  engine.memory.setU32(STATE_KEEP_EXPIRED, mode);
+  expect(replies).toEqual([2, 2, 2, 2, 3, 4]);
   expect(["FT.SUGADD new  1", "EXISTS new", "FT.SUGDEL new a", "EXISTS new"].map(send)).toEqual([0, 1, 0, 0]);
 });
 
@@ -80,8 +99,11 @@ test.each([
 
 test("each byte of invalid UTF-8 is a letter of its own", () => {
   const latin1 = (text: string): Buffer => Buffer.from(text, "latin1");
-  for (const text of ["\xc3ab", "\xc3\xa9ab", "\xffab", "\xff".repeat(255), "\xff".repeat(512)])
+  for (const text of ["\xc3ab", "\xc3\xa9ab", "\xffab", "\xff".repeat(255)])
     engine.must("FT.SUGADD", "new", latin1(text), 1);
+  expect(engine.reply("FT.SUGADD", "new", latin1("\xff".repeat(512)), 1)).toStartWith(
+    "-ERR a suggestion has",
+  );
   expect(engine.reply("FT.SUGGET", "new", latin1("\xc3"))).toHaveLength(1);
   expect(engine.reply("FT.SUGGET", "new", latin1("\xff".repeat(100)), "FUZZY")).toHaveLength(1);
   expect(send("FT.SUGGET new xab FUZZY")).toHaveLength(3);
