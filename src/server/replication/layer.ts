@@ -145,7 +145,7 @@ export function createReplication(lower: LowerLayers): ReplicationLayer {
   });
   const ackState = new SavedAckState({ position, state, stream });
   const replication = new NodeReplication(
-    { aof, backlog, conditions, config, cron, role },
+    { aof, backlog, conditions, config, cron, log, rdb, role },
     state,
     master,
     replica,

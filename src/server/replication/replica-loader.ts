@@ -73,6 +73,8 @@ export class ReplicaLoader {
   /** The master's data includes every acknowledged write, so a complete replica stays complete. */
   readonly #wasComplete: boolean;
   #isOver = false;
+  /** slotmesh and Valkey state an older version of Redis. */
+  #isFromRedis8 = false;
   #streamDatabase = 0;
   #inSyncReplicas: InSyncReplicas | undefined;
   #loadedBytes = 0;
@@ -167,6 +169,7 @@ export class ReplicaLoader {
   #onAuxField(name: string, value: string): void {
     if (name === STAGING_STREAM_FIELD)
       this.#streamDatabase = stagingDatabase(value, this.#streamDatabase) ?? 0;
+    if (name === "redis-ver") this.#isFromRedis8 = Number.parseInt(value, 10) >= 8;
     if (name === CONTROL_RECORD_FIELD) this.#onControlRecord(value);
     if (name !== "repl-stream-db") return;
     this.#streamDatabase = Number(value);
@@ -223,6 +226,7 @@ export class ReplicaLoader {
     changes.sinceSave += keyspace.keys.databases.total(); // the keys are only in memory, so they count for `save`
     state.historyStatus = replId === undefined ? "lost" : "valid";
     state.restored = undefined;
+    state.awaitsVectorWarning = this.#isFromRedis8;
     state.mayDifferFromStream = state.hasLocalWrites = changes.log.hasExcludedRecords = false;
     state.history.renew(replId ?? randomHex(20));
     backlog.restart(offset);

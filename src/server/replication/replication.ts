@@ -19,12 +19,13 @@ import type { SavedAckState } from "./saved-ack-state.ts";
 import type { SavedPosition } from "./saved-position.ts";
 import type { ReplicationState } from "./state.ts";
 import type { WriteHold } from "./write-hold.ts";
+import { type VectorUpdateParts, warnOfVectorUpdates } from "./vector-updates.ts";
 
 const TICK_MS = 100;
 /** An idle node checks its replicas at every fifth tick. Their PING period and timeouts are whole seconds. */
 const IDLE_TICKS = 5;
 
-interface ReplicationParts {
+interface ReplicationParts extends VectorUpdateParts {
   readonly aof: NodeAof;
   readonly backlog: Backlog;
   readonly conditions: Conditions;
@@ -62,7 +63,10 @@ export class NodeReplication implements Replication {
     this.state.changed.emit();
     let ticks = 0;
     this.#timer = every(TICK_MS, () => {
-      if (role.isReplica) this.replica.feed({ type: "tick" });
+      if (role.isReplica) {
+        this.replica.feed({ type: "tick" });
+        warnOfVectorUpdates(this.parts, this.state);
+      }
       if (++ticks % IDLE_TICKS !== 0 && cron.isIdle) return;
       this.master.tick();
       conditions.replicaLagChanged.emit();

@@ -58,6 +58,8 @@ export class ReplicationState {
   mayDifferFromStream = false;
   /** True if the reason is a write that this replica has made on its own (local-writes.ts). */
   hasLocalWrites = false;
+  /** True from a full sync with Redis 8 or later until the first vector set arrives (vector-updates.ts). */
+  awaitsVectorWarning = false;
   /** The position that the AOF has restored, until this node's first sync as a master or a replica. */
   restored: { readonly replId: string; readonly offset: number } | undefined;
   /** On a replica, the database that is selected in the master's stream. */

@@ -5,6 +5,7 @@ import { copyFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileScope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
+import { eventually } from "../../support/eventually.ts";
 import { hasPeer, startPeer } from "../../support/peers.ts";
 import { type Random, seeded } from "../../support/random.ts";
 import { repetitions } from "../../support/repetitions.ts";
@@ -140,3 +141,21 @@ test.skipIf(!hasPeer("redis"))("VLINKS rounds its scores like Redis", async () =
   const request = ["VLINKS", "k", "e0", "WITHSCORES"];
   expect(await ours.must(...request)).toEqual(await theirs.must(...request));
 });
+
+test.skipIf(!hasPeer("redis") || subjectIsRedis())(
+  "only a replica of Redis warns that it misses updates",
+  async () => {
+    const WARNING = "Redis does not replicate a VADD";
+    const [ofSlotmesh, ofRedis] = [await slotmesh(), await slotmesh()];
+    for (const [server, master] of [
+      [ofSlotmesh, await slotmesh()],
+      [ofRedis, await redis()],
+    ] as const) {
+      const [replica, client] = [await attachReplica(server, master), await master.connect()];
+      await client.must("VADD", "k", "VALUES", 2, 1, 0, "a");
+      await untilCaughtUp(client, replica);
+    }
+    await eventually(() => ofRedis.child.output.includes(WARNING));
+    expect(ofSlotmesh.child.output).not.toContain(WARNING);
+  },
+);
