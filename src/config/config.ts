@@ -160,6 +160,7 @@ export class Config implements Configuration {
     this.#setModeDefault("port", String(SENTINEL_PORT));
     this.#setModeDefault("protected-mode", "no");
     this.#setModeDefault("save", "");
+    this.#setModeDefault("appendonly", "no");
   }
 
   /** Sets a default that differs from the default of `slotmesh server`. */
@@ -233,6 +234,9 @@ export class Config implements Configuration {
     this.#settings.set(name, setting);
     this.loaded.add(name);
     if (name === "requirepass") this.loadedPasswords.push(setting.text);
+    // Without an `appendonly` line, `save ""` asks for a node without data files.
+    if (name === "save" && !this.loaded.has("appendonly") && !this.isSentinel)
+      this.record("appendonly", [setting.text === "" ? "no" : "yes"]);
   }
 
   /** Returns a copy of the loaded directives and users, which later changes do not affect. */
@@ -472,6 +476,8 @@ export class Config implements Configuration {
 
   /** True if the value equals both the default of `slotmesh server` and the default of the current mode. */
   isDefault(name: Name): boolean {
+    // Beside `save ""`, a file needs an `appendonly` line to keep the AOF.
+    if (name === "appendonly" && this.text("save") === "") return false;
     const text = this.text(name);
     return text === defaultOf(name).text && text === (this.#modeDefaults.get(name) ?? text);
   }

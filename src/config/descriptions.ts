@@ -273,7 +273,7 @@ export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
   "key-load-delay": "loading cannot be slowed down for tests",
   "loading-process-events-interval-bytes": "clients get replies every few milliseconds during loading",
   "rdb-save-incremental-fsync": "fsync the RDB file incrementally while it is being written",
-  appendonly: "log every write to the append-only file (AOF)",
+  appendonly: 'log every write to the append-only file (AOF); the default is no after save ""',
   appendfilename: "base name of the AOF files",
   appenddirname: "directory of the AOF files, inside dir",
   appendfsync: "when to fsync the AOF: always (before each reply), everysec or no",

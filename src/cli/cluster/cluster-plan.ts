@@ -84,8 +84,11 @@ export function planCluster(args: readonly string[]): ClusterPlan {
   // With `cluster-solo yes`, a node serves every slot until it joins a cluster. Disable that: clients may
   // connect before the cluster is formed, and the node would accept keys of slots that other nodes will own.
   if (isCluster && config.isDefault("cluster-solo")) directives.push("--cluster-solo no");
-  // A temporary directory is removed on exit, so snapshots would be useless.
-  if (!own.has("dir") && config.isDefault("save")) directives.push('--save ""');
+  // A temporary directory is removed on exit, so snapshots and fsync would be useless. The AOF restores a killed node.
+  if (!own.has("dir")) {
+    if (config.isDefault("save")) directives.push('--save ""', `--appendonly ${config.text("appendonly")}`);
+    if (!given.has("appendfsync")) directives.push("--appendfsync no");
+  }
   // The warm-up costs each node seconds of CPU time, which a development machine would not gain back.
   if (!given.has("warm-up")) directives.push("--warm-up no");
   const source = impliedSourceAddress(config);
