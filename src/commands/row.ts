@@ -199,6 +199,8 @@ export interface Command {
   readonly coversCluster?: true;
   /** The command names no key, but uses the keys of the selected database. */
   readonly usesDatabase?: true;
+  /** The command lists the names of keys, or the indexes or labels that lead to them. A read-only HTTP token may not run it. */
+  readonly listsNames?: true;
   /** The command changes the client's database. */
   readonly selectsDatabase?: true;
   /** How `compat-version 8` changes the command: scripts may call it, or it fails when memory is full. */

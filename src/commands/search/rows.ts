@@ -65,6 +65,7 @@ export const searchFamily = family("search", [
     name: "ft._list",
     arity: -1,
     flags: ["readonly", "module"],
+    listsNames: true,
     categories: ["-read", "admin", "slow"],
     since: "1.0.0",
     complexity: "O(N) for N indexes.",

@@ -1,4 +1,5 @@
 // The servers behind the HTTP API: one pool of the proxy, whose connections authenticate as each token's user.
+import { READ_ONLY_SCRIPT_ERROR } from "../../acl/read-only-client.ts";
 import { DEFAULT_USER } from "../../acl/users.ts";
 import { withLink } from "../../client/command-link.ts";
 import { isErrorReply, NodeReplyError } from "../../client/errors.ts";
@@ -166,15 +167,22 @@ export class Backend {
     ).then((infos) => infos.every((info) => releaseIn(infoFields(info)).product === "slotmesh")));
   }
 
-  /** Tries a harmless administrative command in a script. Other servers and slotmesh before 0.3.0 run it. */
-  async warnOfScripts(profile: LoginProfile): Promise<void> {
-    const script = "return redis.acl_check_cmd('slowlog', 'len') and redis.pcall('slowlog', 'len')";
-    if (!(await this.probe(this.anyLink(profile), ["EVAL_RO", script, 0])).startsWith(":")) return;
-    this.log.warn(
-      `This server lets the stored scripts of a read-only token of '${profile.login.username ?? DEFAULT_USER}' ` +
-        "call administrative commands, such as CLUSTER DELSLOTS: give the token a user with -@admin",
+  /**
+   * Tries a harmless administrative command in a script on each master. Resolves to the reason unless all refuse it
+   * because the connection belongs to a read-only token.
+   */
+  readonly checkScriptRestriction = throttled(async (): Promise<string | undefined> => {
+    const request = ["EVAL_RO", "return redis.pcall('slowlog', 'len')", 0];
+    const profile = { ...DEFAULT_PROFILE, isReadOnly: true };
+    const replies = await Promise.all(
+      this.pool.set.shards.map((shard) => this.probe(shard.link(profile, 0), request)),
     );
-  }
+    const other = replies.find((reply) => !reply.includes(READ_ONLY_SCRIPT_ERROR));
+    if (other === undefined) return undefined;
+    if (other.startsWith(":"))
+      return "the server does not restrict them. Use a token whose user has only the needed commands";
+    return `the check with EVAL_RO has failed: ${other.slice(1).trim() || "a master does not answer"}`;
+  });
 
   /** Called when a single server has sent a redirect. Resolves to the reason if its cluster cannot be served. */
   switchToCluster = this.#createSwitch();

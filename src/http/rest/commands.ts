@@ -55,14 +55,24 @@ export const readOnlyError = (name: string): ReplyError =>
   new ReplyError(`NOPERM this read-only token has no permissions to run the '${name}' command`);
 
 export function refusalOf(table: CommandTable, row: Row, isReadOnly: boolean): ReplyError | undefined {
-  const { id, fullName, container } = row;
+  const { id, fullName, container, command } = row;
   const reason =
     REFUSALS.get((container ?? row).fullName) ?? (usesConnectionState(row) ? STATEFUL : undefined);
   if (reason !== undefined && fullName !== SET_INFO)
     return new ReplyError(`ERR the HTTP API does not support '${fullName}': ${reason}`);
   if (!isReadOnly || HARMLESS.has(fullName)) return undefined;
   const access = table.flags[id]! & (flagBit.readonly | flagBit.write | flagBit.admin);
-  return access === flagBit.readonly && fullName !== RUNS_CLIENT_CODE ? undefined : readOnlyError(fullName);
+  const isAllowed =
+    access === flagBit.readonly && command.listsNames !== true && fullName !== RUNS_CLIENT_CODE;
+  return isAllowed ? undefined : readOnlyError(fullName);
+}
+
+/** Returns true if a subscription could receive the notifications of keys that it does not name. */
+export function revealsKeyNames(kind: "channel" | "pattern", name: string): boolean {
+  const wildcardAt = kind === "pattern" ? name.search(/[*?[\\]/) : -1;
+  if (wildcardAt === -1) return name.startsWith("__keyevent@");
+  const prefix = name.slice(0, wildcardAt);
+  return ["__keyspace@", "__keyevent@"].some((start) => start.startsWith(prefix) || prefix.startsWith(start));
 }
 
 /** A single server receives every command unchanged, also inside a transaction. */

@@ -70,10 +70,18 @@ export class Planner {
     const { pool } = this.backend;
     const error = refusalOf(pool.commands.table, row, isReadOnly);
     if (error !== undefined) return refusal(error);
+    if (isReadOnly && row.command.runs !== undefined) return this.#planReadOnlyScript(row, words);
     // No redirect corrects a SCAN that is sent to a former master.
     if (isCluster(pool) && row.fullName === "scan")
       return pool.set.redirects!.syncMasters().then(() => this.#planAllowed(row, words));
     return this.#planAllowed(row, words);
+  }
+
+  /** On Redis and Valkey, a stored script could list keys or run administrative commands for a read-only token. */
+  async #planReadOnlyScript(row: Row, words: Arguments): Promise<Step> {
+    const reason = await this.backend.checkScriptRestriction();
+    if (reason === undefined) return await this.#planAllowed(row, words);
+    return refusal(new ReplyError(`NOPERM this read-only token cannot run scripts, because ${reason}`));
   }
 
   #planAllowed(row: Row, first: Arguments): Step | Promise<Step> {

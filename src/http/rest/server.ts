@@ -88,13 +88,8 @@ export class RestServer {
   }
 
   /** Checks the login with a server, and resolves to its token. Rejects with a StartError. */
-  async addToken(options: TokenOptions = {}): Promise<string> {
-    const { backend, tokens } = this.context;
-    const token = await tokens.add(options);
-    // The check shows in a server's statistics, so it is skipped if no log would have its result.
-    if (options.readOnly === true && this.options.log !== undefined)
-      await backend.warnOfScripts(tokens.find(token)!.profile);
-    return token;
+  addToken(options: TokenOptions = {}): Promise<string> {
+    return this.context.tokens.add(options);
   }
 
   /** Invalidates a token that was passed to `addToken`, and closes its connections, including streams. */

@@ -4,7 +4,7 @@ import type { Socket } from "node:net";
 import { lowerAscii } from "../../resp/ascii.ts";
 import { HttpError } from "../http-error.ts";
 import type { Backend, LoginProfile } from "./backend.ts";
-import { readOnlyError } from "./commands.ts";
+import { readOnlyError, revealsKeyNames } from "./commands.ts";
 import { HttpConnection, type RequestHandler } from "./connection.ts";
 import { corsHeaders, preflightResponse } from "./cors.ts";
 import { runPipeline, runTransaction, tailLength } from "./execution.ts";
@@ -184,12 +184,18 @@ export class Session implements RequestHandler {
     if (verb === "monitor" && login.isReadOnly) throw new HttpError(400, readOnlyError(verb).message);
     if (verb !== "monitor" && (names.length === 0 || names.length > limits.maxPipelineLength))
       throw new HttpError(400, `ERR /${verb} requires 1 to ${limits.maxPipelineLength} names in the path`);
+    const kind = verb === "subscribe" ? "channel" : "pattern";
+    if (login.isReadOnly && names.some((name) => revealsKeyNames(kind, name)))
+      throw new HttpError(
+        400,
+        "NOPERM a read-only token may receive only the keyspace notifications of keys that it names: use a narrower channel or pattern",
+      );
     if (streams.size >= limits.maxStreams)
       throw new HttpError(429, `ERR too many open streams: the limit is ${limits.maxStreams}`);
     const stream = new EventStream(this.http, backend.pool, login, () => streams.delete(this));
     streams.set(this, stream);
     if (verb === "monitor") stream.monitor();
-    else stream.subscribe(verb === "subscribe" ? "channel" : "pattern", names);
+    else stream.subscribe(kind, names);
     await stream.started;
     return undefined;
   }

@@ -12,7 +12,7 @@ import {
   STATE_SLOT,
   NO_SLOT,
 } from "../../../assembly/abi.ts";
-import { READ_ONLY_CLIENT_NAME } from "../../acl/read-only-client.ts";
+import { READ_ONLY_CLIENT_NAME, READ_ONLY_SCRIPT_ERROR } from "../../acl/read-only-client.ts";
 import { flagBit } from "../../commands/flags.ts";
 import { UNKNOWN } from "../../commands/table.ts";
 import { SavedRequest } from "../../engine/request-memory.ts";
@@ -38,7 +38,7 @@ const UNKNOWN_COMMAND = "ERR Unknown Redis command called from script";
 const WRONG_ARITY = "ERR Wrong number of args calling Redis command from script";
 const NOT_ALLOWED = "ERR This Redis command is not allowed from script";
 const READ_ONLY = "ERR Write commands are not allowed from read-only scripts.";
-const READ_ONLY_TOKEN = "NOPERM the scripts of a read-only token cannot run administrative commands";
+const READ_ONLY_TOKEN = `${READ_ONLY_SCRIPT_ERROR} run administrative commands or list keys`;
 const OUT_OF_MEMORY = "OOM command not allowed when used memory > 'maxmemory'.";
 const CROSS_SLOT = "ERR Script attempted to access keys that do not hash to the same slot";
 const NON_LOCAL_KEY = "ERR Script attempted to access a non local key in a cluster node";
@@ -275,7 +275,9 @@ export class ScriptCalls {
     if (!table.acceptsCount(id, argc)) return WRONG_ARITY;
     const flags = table.flags[id]!;
     if ((flags & flagBit.noscript) !== 0 && !this.#ignoresNoScript(id)) return NOT_ALLOWED;
-    if ((flags & flagBit.admin) !== 0 && client.name === READ_ONLY_CLIENT_NAME) return READ_ONLY_TOKEN;
+    const isToken = client.name === READ_ONLY_CLIENT_NAME;
+    if (isToken && ((flags & flagBit.admin) !== 0 || table.rows[id]!.command.listsNames === true))
+      return READ_ONLY_TOKEN;
     const denial = client.user.isRestricted ? this.parts.acl.refusal(client, id) : undefined;
     if (denial !== undefined) return denial.message;
     this.abortError ??= this.#partialCalls.refusal(client, id, this.#slot);

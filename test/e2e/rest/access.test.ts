@@ -1,10 +1,7 @@
 // Tests the tokens of the HTTP API: ACL users, read-only tokens, ACL RESTTOKEN, origins and TLS.
 import { beforeAll, expect, test } from "bun:test";
-import { readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
 import { commandTable } from "../../../src/commands/families.ts";
 import { refusalOf } from "../../../src/http/rest/commands.ts";
-import { Log } from "../../../src/io/serving/log.ts";
 import { TlsContext } from "../../../src/io/tls/context.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { eventually } from "../../support/eventually.ts";
@@ -127,19 +124,40 @@ test("a proxy passes the restriction of a read-only token's scripts on to its sh
   expect(await writer.must(...call, "SLOWLOG", "RESET")).toBe("OK");
 });
 
-test("the log names each user whose read-only token can still call administrative commands", async () => {
-  const file = join(tempDir(scope), "log");
-  writeFileSync(file, "");
-  const options = { log: new Log(file, Date.now) };
-  const redis = await startRest(scope, loopback((await startRedis(scope)).port), options);
-  for (const [username, rule] of Object.entries({ wide: "+@admin", narrow: "-@admin" })) {
-    await redis.must("ACL", "SETUSER", username, "on", ">secret", "+@all", rule);
-    await redis.as({ username, password: "secret", readOnly: true });
+test("a read-only token cannot list keys, also not through a script or notifications", async () => {
+  const reader = await rest.as({ password, readOnly: true });
+  const sha = await rest.must("SCRIPT", "LOAD", "return redis.call(unpack(ARGV))");
+  for (const line of "KEYS *,SCAN 0,RANDOMKEY,CLUSTERSCAN 0,CLUSTER GETKEYSINSLOT 0 9,FT._LIST,TS.QUERYINDEX a=b,TS.QUERYLABELS LABELS".split(
+    ",",
+  )) {
+    const words = line.split(" ");
+    expect(await reader.errorOf(...words)).toStartWith("400 NOPERM this read-only token");
+    expect(await reader.errorOf("EVALSHA_RO", sha, 0, ...words)).toContain("or list keys");
   }
-  await (await startRest(scope, { ...loopback(port), password }, options)).as({ password, readOnly: true });
-  expect(readFileSync(file, "utf8").match(/read-only token of .*? /g)).toEqual([
-    "read-only token of 'wide' ",
-  ]);
+  expect(await reader.errorOf("SCAN", 0, "WITHTYPE")).toContain("NOPERM");
+  for (const pattern of [
+    "*",
+    "_%3Fkey*",
+    "%5B_%5D_keyevent@0__:set",
+    "%5C__key*",
+    "__keyspace@0__:a*",
+    "__keyevent@0__:set",
+  ])
+    await reader.open(`GET /psubscribe/news/${pattern}`).until("NOPERM");
+  await reader.open("GET /subscribe/__keyevent@0__:set").until("NOPERM");
+  await reader.open("GET /subscribe/__keyspace@0__:k").until("subscribe,__keyspace@0__:k,1");
+  await reader.open("GET /psubscribe/news:*").until("psubscribe,news:*,1");
+  await rest.open("GET /psubscribe/*").until("psubscribe,*,1");
+});
+
+test("a read-only token runs no script on a server that does not restrict scripts", async () => {
+  const writer = await startRest(scope, loopback((await startRedis(scope)).port));
+  const call = ["EVALSHA_RO", await writer.must("SCRIPT", "LOAD", "return redis.call('KEYS', '*')"), 0];
+  expect(await writer.must(...call)).toEqual([]);
+  const reader = await writer.as({ readOnly: true });
+  expect(await reader.errorOf(...call)).toContain(
+    "cannot run scripts, because the server does not restrict them",
+  );
 });
 
 test("of the commands without keys, a read-only token may run only those listed here", () => {
@@ -152,9 +170,8 @@ test("of the commands without keys, a read-only token may run only those listed 
       .toSorted()
       .join(" "),
   ).toBe(
-    "client|setinfo dbsize echo ft._list ft.aggregate ft.aliaslist ft.cursor ft.explain ft.explaincli ft.hybrid ft.info " +
-      "ft.profile ft.search ft.syndump ft.tagvals keys lolwut ping randomkey scan script|exists time " +
-      "ts.mget ts.mrange ts.mrevrange ts.queryindex ts.querylabels",
+    "client|setinfo dbsize echo ft.aggregate ft.aliaslist ft.cursor ft.explain ft.explaincli ft.hybrid ft.info " +
+      "ft.profile ft.search ft.syndump ft.tagvals lolwut ping script|exists time ts.mget ts.mrange ts.mrevrange",
   );
 });
 
