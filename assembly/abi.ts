@@ -558,7 +558,7 @@ export const CLASS_UNREPORTED = 0x1e00;
 /**
  * Selecting this class makes the engine record every modification of a key, whatever the class of the event.
  * The class itself contains only EVENT_MODIFIED, which reports a modification that has no keyspace
- * notification, such as PFCOUNT updating its cached estimate.
+ * notification, such as an addition to a sketch.
  */
 export const CLASS_MODIFIED = 0x1f00;
 

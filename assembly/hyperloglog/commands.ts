@@ -4,14 +4,14 @@ import {
   ENCODING_RAW,
   EVENT_MODIFIED,
   EVENT_PFADD,
-  EXPIRED_HIDDEN,
   REFUSED_HLL_CORRUPT,
   REFUSED_OUT_OF_MEMORY,
-  STATE_KEEP_EXPIRED,
   TYPE_STRING,
 } from "../abi";
 import { Args } from "../wire/args";
 import { slotOf } from "../base/crc16";
+import { isReplayed } from "../base/replay";
+import { xxh3 } from "../base/xxh3";
 import { Entry } from "../table/entry";
 import { Events } from "../keyspace/events";
 import { lookupRead, lookupWrite } from "../keyspace/expiry";
@@ -24,6 +24,10 @@ import { Hll, REGISTER_COUNT, checkHll } from "./format";
 import { elementIndex, elementRank, hashElement } from "./hash";
 import { REGISTERS, mergeDense, raiseDense } from "./registers";
 import { CORRUPT, DRAFT, Draft, TOO_DENSE, mergeSparse, raiseSparse } from "./sparse";
+
+/** Recent estimates, by the hash of the whole value: | hash u64 | estimate u64 |. */
+const RECENT_COUNT: u32 = 1024;
+const RECENT: usize = memory.data(RECENT_COUNT * 16, 8);
 
 /** PFADD key [element …] */
 export function pfadd(): i32 {
@@ -103,7 +107,10 @@ export function pfcount(): i32 {
   return 0;
 }
 
-/** Runs PFCOUNT for a single key, using and updating the estimate cached in the value's header. */
+/**
+ * Runs PFCOUNT for a single key. Redis caches the estimate in the value's header, which makes the read a write. Here,
+ * only a replayed PFCOUNT does so, because a replica's value must stay byte-identical to its master's.
+ */
 function countOne(): i32 {
   const entry = lookupRead(Args.slot(), Args.ptr(1), Args.length(1));
   if (entry == 0) {
@@ -118,20 +125,23 @@ function countOne(): i32 {
     replyInteger(Hll.estimate(hll));
     return 0;
   }
-  let estimate: u64 = 0;
-  if (Hll.isSparse(hll)) {
-    estimate = estimateSparse(hll, Entry.valueLength(entry));
-    if (!areRunsValid) return REFUSED_HLL_CORRUPT;
-  } else {
-    memory.fill(REGISTERS, 0, REGISTER_COUNT);
-    mergeDense(hll);
-    estimate = estimateRegisters();
+  const hash = xxh3(hll, Entry.valueLength(entry));
+  const recent = RECENT + (<u32>hash % RECENT_COUNT) * 16;
+  let estimate = load<u64>(recent, 8);
+  if (load<u64>(recent) != hash) {
+    if (Hll.isSparse(hll)) {
+      estimate = estimateSparse(hll, Entry.valueLength(entry));
+      if (!areRunsValid) return REFUSED_HLL_CORRUPT;
+    } else {
+      memory.fill(REGISTERS, 0, REGISTER_COUNT);
+      mergeDense(hll);
+      estimate = estimateRegisters();
+    }
+    store<u64>(recent, hash);
+    store<u64>(recent, estimate, 8);
   }
   replyInteger(estimate);
-  // Caching the estimate modifies the value, which is not allowed on a replica or while writes are paused. In
-  // both cases, STATE_KEEP_EXPIRED is EXPIRED_HIDDEN. A replica's value must stay byte-identical to its
-  // master's, so the replica caches an estimate only when the master propagates a PFCOUNT.
-  if (load<u32>(STATE_KEEP_EXPIRED) == EXPIRED_HIDDEN) return 0;
+  if (!isReplayed()) return 0;
   Loan.recall(entry);
   Hll.setEstimate(hll, estimate);
   Events.changed(EVENT_MODIFIED, Args.ptr(1), Args.length(1));

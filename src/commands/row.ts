@@ -234,7 +234,7 @@ export interface Command {
    */
   readonly preparation?: "payload" | "claimIndex" | "trim" | "addAndTrim" | "slotFlush";
   /**
-   * The command changes its key although Redis declares it as a read. Like a write, it waits until a snapshot has saved
+   * The command is a read, but changes its key when it is replayed. Like a write, it waits until a snapshot has saved
    * the key, and while the key is being migrated or prepared.
    */
   readonly rewritesKey?: true;

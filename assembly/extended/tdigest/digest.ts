@@ -27,6 +27,8 @@ export class Digest {
   centroidCount: i32;
   /** 0 only while the value is being built. */
   block: usize;
+  /** The number of nodes after `count` that contain the result of a compression, or 0. Not part of the state. */
+  cachedCount: i32;
 
   /** Makes the record an empty digest with a new block. Returns false if out of memory. */
   init(compression: i32): bool {
@@ -41,7 +43,7 @@ export class Digest {
     this.maximum = -f64.MAX_VALUE;
     this.weight = 0;
     this.compressions = 0;
-    this.count = this.centroidCount = 0;
+    this.count = this.centroidCount = this.cachedCount = 0;
   }
 
   @inline capacity(): i32 {
@@ -68,6 +70,7 @@ export class Digest {
     if (this.count + 1 >= this.capacity()) this.compress();
     if (mean < this.minimum) this.minimum = mean;
     if (mean > this.maximum) this.maximum = mean;
+    this.cachedCount = 0;
     const node = this.at(this.count++);
     node.mean = mean;
     node.weight = weight;
@@ -100,6 +103,7 @@ export class Digest {
       compression /= 2;
     } while (this.count + 1 >= this.capacity());
     this.centroidCount = this.count;
+    this.cachedCount = 0;
     this.compressions++;
     this.sumWeights();
   }

@@ -34,9 +34,8 @@ export const cuckooFilters = family("cf", [
   {
     name: "cf.compact",
     arity: -1,
-    flags: ["readonly", "module", "fast", "may_replicate"],
+    flags: ["write", "module", "fast"],
     keys: [keyAt(1, "RW", "access", "update")],
-    rewritesKey: true,
     isQuick: false,
     since: "8.0.0",
     complexity: "O(N*S), for N items and S sub-filters.",

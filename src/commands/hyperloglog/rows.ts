@@ -33,7 +33,7 @@ export const hyperLogLogs = family("hyperloglog", [
     keys: [
       withNotes(
         keysFrom(1, -1, 1, "RW", "access"),
-        "The command may store the cached count in the value, and that write is replicated.",
+        "The flags are those of Redis, which stores the count in the value. slotmesh only reads the key.",
       ),
     ],
     since: "2.8.9",

@@ -4,7 +4,7 @@ import { family, keyAt, keysCounted } from "../family.ts";
 
 const READ = { flags: ["readonly", "module"], keys: [keyAt(1, "RO", "access")] } as const;
 const WRITE = { flags: ["write", "denyoom", "module"], keys: [keyAt(1, "RW", "update")] } as const;
-/** An estimate may compress the stored digest, and is then propagated. */
+/** A replayed estimate compresses the stored digest, as it did on the master. */
 const ESTIMATE = { ...READ, rewritesKey: true, allowedInReplicationStream: true } as const;
 
 const ESTIMATES = "O(N*log(C)) for N arguments and a compression of C, and O(C*log(C)) more after a write.";

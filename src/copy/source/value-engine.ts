@@ -47,9 +47,12 @@ export class ValueEngine {
     return this.memory.copy(this.memory.result());
   }
 
-  /** Returns the RDB value of a t-digest as it is after an estimate, which merges the buffer into the centroids. */
+  /** Returns the RDB value of a t-digest as it is after a replayed estimate, which merges the buffer into the centroids. */
   compressDigest(key: Uint8Array, value: Uint8Array): Uint8Array {
-    const estimate = (): void => this.#run(engine.tdigestQuantile, ["TDIGEST.QUANTILE", SCRATCH_KEY, "0"], 1);
+    const estimate = (): void =>
+      this.memory.withExpired(abi.EXPIRED_ALIVE, () =>
+        this.#run(engine.tdigestQuantile, ["TDIGEST.QUANTILE", SCRATCH_KEY, "0"], 1),
+      );
     const payload = this.convert(key, RDB_TYPE_MODULE, [value], RDB_VERSION, estimate)!;
     return payload.subarray(1, -RDB_PAYLOAD_FOOTER);
   }

@@ -28,8 +28,8 @@ export const hyperLogLogs: ScriptGenerator = {
     pfmerge: (random, fixture) => ["PFMERGE", ...two(random, fixture)],
     pfdebug: (random, fixture) => ["PFDEBUG", random.pick(["TODENSE", "GETREG"]), fixture.key],
   },
-  reads: (random, fixture) => [
-    ...(random.chance(0.5) ? [["PFCOUNT", fixture.key]] : []),
+  reads: (_random, fixture) => [
+    ["PFCOUNT", fixture.key, fixture.key], // with one key, Redis would change the value
     ["PFDEBUG", "ENCODING", fixture.key],
     ["PFCOUNT", fixture.key, fixture.other],
   ],

@@ -61,8 +61,24 @@ function onDamaged(random: Random): readonly Argument[] {
   ]);
 }
 
+/** Redis's PFCOUNT of one key stores the count in the value. The probe restores those bytes, which later steps compare. */
 export function hyperLogLogStep(random: Random, _mode: Mode): Step {
-  if (random.chance(0.15)) return { args: onDamaged(random) };
+  const args = nextRequest(random);
+  if (args.length !== 2 || String(args[0]).toUpperCase() !== "PFCOUNT") return { args };
+  return {
+    name: args.join(" "),
+    async find(client) {
+      const { value: cache } = await client.reply("GETRANGE", args[1]!, 8, 15);
+      const count = await client.reply(...args);
+      if (count.value.kind === "integer" && cache.kind === "bulk")
+        await client.must("SETRANGE", args[1]!, 8, cache.bytes);
+      return count.raw.toString("latin1");
+    },
+  };
+}
+
+function nextRequest(random: Random): readonly Argument[] {
+  if (random.chance(0.15)) return onDamaged(random);
   const several = (): string[] => Array.from({ length: random.pick([1, 1, 2, 3, 8]) }, () => key(random));
   const args = random.weighted<readonly Argument[]>([
     [30, () => ["PFADD", `{h}${random.below(KEYS)}`, ...elements(random)]],
@@ -80,5 +96,5 @@ export function hyperLogLogStep(random: Random, _mode: Mode): Step {
     [0.5, () => ["SET", `{h}${random.below(KEYS)}`, random.pick(["5", "text", ""])]],
     [2, () => ["CONFIG", "SET", "hll-sparse-max-bytes", random.pick(["0", "18", "25", "200", "3000", "3000", "20000"])]],
   ]); // prettier-ignore
-  return { args: args[0] === "CONFIG" || args.includes("{h}damaged") ? args : mangle(random, args) };
+  return args[0] === "CONFIG" || args.includes("{h}damaged") ? args : mangle(random, args);
 }

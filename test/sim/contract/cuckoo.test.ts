@@ -27,7 +27,7 @@ scenario(
     await master.must("CF.INSERTNX", "reserved", "ITEMS", ...ITEMS);
     await master.must("CF.DEL", "reserved", 0);
     await untilCaughtUp(sim, replica, master);
-    await replica.must("CF.COMPACT", "reserved");
+    expect(await replica.call("CF.COMPACT", "reserved")).toStartWith("-READONLY");
     expect(await replica.must("CF.DEBUG", "reserved")).toContain("deletes:1");
     await master.must("CF.COMPACT", "reserved");
     expect(await master.must("CF.DEBUG", "reserved")).toContain("deletes:0");

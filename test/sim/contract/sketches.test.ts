@@ -40,27 +40,28 @@ scenario("a replica and a restart keep the master's sketches, wherever clients r
   expect(await master.must("DEBUG", "DIGEST")).toBe(digest);
 });
 
-scenario(
-  "an estimate changes nothing while writes are paused, and never aborts a transaction",
-  async (sim) => {
-    const server = await startStandalone(sim, 1);
-    const watcher = await connect(server);
-    await server.must("TDIGEST.CREATE", "digest");
-    await server.must("TDIGEST.ADD", "digest", ...valuesOf(0));
-    await watcher.must("WATCH", "digest");
-    const buffered = await server.must("DEBUG", "DIGEST");
-    await server.must("CLIENT", "PAUSE", 100_000, "WRITE");
-    const answer = await server.must(...QUANTILES);
-    expect(await server.must("DEBUG", "DIGEST")).toBe(buffered);
-    await server.must("CLIENT", "UNPAUSE");
-    expect(await server.must(...QUANTILES)).toEqual(answer);
-    expect(await server.must("DEBUG", "DIGEST")).not.toBe(buffered);
-    await watcher.must("MULTI");
-    expect(await watcher.must("EXEC")).toEqual([]);
-  },
-);
+scenario("a read is not logged, and aborts no transaction", async (sim) => {
+  const server = await startStandalone(sim, 1, { appendonly: "yes", appendfsync: "always" });
+  const watcher = await connect(server);
+  await server.must("TDIGEST.CREATE", "digest");
+  await server.must("TDIGEST.ADD", "digest", ...valuesOf(0));
+  await server.must("PFADD", "visitors", "a", "b");
+  await watcher.must("WATCH", "digest", "visitors");
+  const state = async (): Promise<unknown[]> => [
+    await server.must("DEBUG", "DIGEST"),
+    String(server.volume.read("appendonlydir/appendonly.aof.1.incr.aof")),
+  ];
+  const before = await state();
+  for (const estimate of ["QUANTILE", "CDF", "RANK", "REVRANK", "BYRANK", "BYREVRANK", "TRIMMED_MEAN"])
+    await server.must(`TDIGEST.${estimate}`, "digest", 0, 1);
+  await server.must("EVAL", READ_SCRIPT, 1, "digest");
+  expect(await server.must("PFCOUNT", "visitors")).toBe(2);
+  expect(await state()).toEqual(before);
+  await watcher.must("MULTI");
+  expect(await watcher.must("EXEC")).toEqual([]);
+});
 
-scenario("estimates during an atomic migration compress the digest on the target too", async (sim) => {
+scenario("estimates during an atomic migration equal those of a single server", async (sim) => {
   const { servers } = await startCluster(sim, { masters: 2 });
   const reference = await startStandalone(sim, 9);
   const [target, owner] = slotOf("digest") < 8192 ? servers.toReversed() : servers;

@@ -1,7 +1,7 @@
 // Tests the engine's HyperLogLog commands. The conformance tests compare the stored bytes with
 // redis-server's.
 import { expect, test } from "bun:test";
-import { STATE_HLL_SPARSE_MAX_BYTES } from "../../../assembly/abi.ts";
+import { EXPIRED_ALIVE, STATE_HLL_SPARSE_MAX_BYTES } from "../../../assembly/abi.ts";
 import { InProcess } from "../../support/engine/inprocess.ts";
 import { plain } from "../../support/resp.ts";
 
@@ -55,11 +55,14 @@ test("PFADD on a corrupt value fails without changing it", () => {
   expect(value.kind === "bulk" && value.bytes.equals(damaged)).toBe(true);
 });
 
-test("PFCOUNT is propagated only when it updates the cached cardinality", () => {
+test("only a replayed PFCOUNT stores its result in the value", () => {
   const engine = engineWith();
   engine.must("PFADD", "k", "a", "b");
-  expect(engine.run("PFCOUNT", "k").records).toEqual([["PFCOUNT", "k"]]);
+  const stale = ask(engine, "GET", "k");
   expect(engine.run("PFCOUNT", "k").records).toEqual([]);
-  expect(engine.run("PFADD", "k", "a").records).toEqual([]);
-  expect(engine.run("PFCOUNT", "k").records).toEqual([]);
+  expect([ask(engine, "PFCOUNT", "k"), ask(engine, "GET", "k")]).toEqual([2, stale]);
+  engine.memory.withExpired(EXPIRED_ALIVE, () => engine.must("PFCOUNT", "k"));
+  expect(ask(engine, "GETRANGE", "k", "8", "15")).toBe("\x02\0\0\0\0\0\0\0");
+  engine.must("PFADD", "k", "c");
+  expect(ask(engine, "PFCOUNT", "k")).toBe(3);
 });

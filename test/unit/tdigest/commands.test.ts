@@ -1,6 +1,7 @@
 // The replies, accuracy, limits and RDB form of the t-digest.
 import "../../support/debug-engine.ts";
 import { beforeEach, expect, test } from "bun:test";
+import { EXPIRED_ALIVE } from "../../../assembly/abi.ts";
 import { BloomEngine } from "../../support/bloom/engine.ts";
 import { checkFullMemory, checkMutations } from "../../support/bloom/sketch-checks.ts";
 import { seeded } from "../../support/random.ts";
@@ -127,6 +128,20 @@ test("a restored digest stays equal to its original", () =>
       ]);
       expect(send(line.replaceAll("#", "copy"))).toEqual(send(line.replaceAll("#", "k")));
       expect(dump("copy")).toEqual(dump("k"));
+    }
+  }));
+
+test("an estimate changes nothing, and equals a replayed estimate, which compresses the digest", () =>
+  seeded((random) => {
+    send("TDIGEST.MERGE k 1 k COMPRESSION 5");
+    for (let step = 0; step < 100; step++) {
+      engine.must("TDIGEST.ADD", "k", ...times(1 + random.below(9), () => random.below(99)));
+      const before = dump("k");
+      engine.must("RESTORE", "copy", 0, before, "REPLACE");
+      const replayed = engine.memory.withExpired(EXPIRED_ALIVE, () => send("TDIGEST.QUANTILE copy 0.3 0.6"));
+      expect(times(2, () => send("TDIGEST.QUANTILE k 0.3 0.6"))).toEqual([replayed, replayed]);
+      expect(dump("k")).toEqual(before);
+      expect(dump("copy")).not.toEqual(before);
     }
   }));
 

@@ -1,16 +1,14 @@
 // The TDIGEST commands that estimate.
 //
-// An estimate needs a compressed digest, and the moment of a compression affects all later estimates. As in RedisBloom,
-// a read compresses the stored digest. That read is then propagated, so that the replicas and the AOF compress at the same
-// point. Where a read may not change the key, as on a replica, it compresses a temporary copy and gets the same answer.
+// An estimate needs a compressed digest, and the moment of a compression affects all later estimates. A client's read
+// must not change the key, so it compresses a copy. RedisBloom compresses the stored digest instead. A master or an AOF
+// that records such a read has done the same, so a replayed estimate does too.
 import { REFUSED_OUT_OF_MEMORY } from "../../../abi";
 import { parseDouble, parsedDouble } from "../../../base/double";
 import { parse, parsedInteger } from "../../../base/integers";
 import { isReplayed } from "../../../base/replay";
 import { allocBuffer } from "../../../heap/buffers";
 import { free } from "../../../heap/heap";
-import { canExpire } from "../../../keyspace/expiry";
-import { isBeingSerialised } from "../../../keyspace/pins";
 import { noteChange, recordOf } from "../../../kinds/extended";
 import { Args } from "../../../wire/args";
 import { MAX_LINE_BYTES, Reply, replyArray, replyInteger, replyShortDouble } from "../../../wire/reply";
@@ -78,7 +76,7 @@ function answer(query: Query): i32 {
   if (bytes > <u64>i32.MAX_VALUE || !Reply.reserve(<u32>bytes)) return REFUSED_OUT_OF_MEMORY;
   const digest = recordOf<Digest>(entry);
   const compresses = digest.isCompressible() && needsCentroids(digest, query);
-  if (compresses && !mayChange(entry)) return answerFromCopy(digest, query);
+  if (compresses && !isReplayed()) return answerFromCopy(digest, query);
   if (compresses) {
     noteChange(digest);
     digest.compress();
@@ -87,19 +85,26 @@ function answer(query: Query): i32 {
   return i32(compresses);
 }
 
-/** A read may compress a key whenever it could also delete the key as expired. */
-function mayChange(entry: usize): bool {
-  return isReplayed() || (canExpire(Args.slot(), entry) && !isBeingSerialised(entry));
-}
-
+/** Keeps the copy's centroids in the digest's unused nodes if they fit, so that only the first read after a write sorts. */
 function answerFromCopy(digest: Digest, query: Query): i32 {
   const copy = changetype<Digest>(COPY);
   memory.copy(COPY, changetype<usize>(digest), offsetof<Digest>());
+  const unused = changetype<usize>(digest.at(digest.count));
+  if (digest.cachedCount > 0) {
+    copy.block = unused;
+    copy.count = copy.centroidCount = digest.cachedCount;
+    replyEstimates(copy, query);
+    return 0;
+  }
   copy.block = allocBuffer(digest.count * NODE_BYTES);
   if (copy.block == 0) return REFUSED_OUT_OF_MEMORY;
   memory.copy(copy.block, digest.block, digest.count * NODE_BYTES);
   copy.compress();
   replyEstimates(copy, query);
+  if (digest.count + copy.count <= digest.capacity()) {
+    memory.copy(unused, copy.block, copy.count * NODE_BYTES);
+    digest.cachedCount = copy.count;
+  }
   free(copy.block);
   return 0;
 }

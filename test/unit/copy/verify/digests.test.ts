@@ -171,7 +171,7 @@ test("a HyperLogLog counts by its registers", () => {
   const add = ["PFADD", "k", ...Array.from({ length: 300 }, (_, i) => i)];
   const forms = [
     bulkAfter(compact, [add], "GET"),
-    bulkAfter(compact, [add, ["PFCOUNT", "k"]], "GET"),
+    bulkAfter(compact, [add, ["SETRANGE", "k", 8, "a count"]], "GET"),
     bulkAfter(expanded, [add], "GET"),
   ];
   expect(new Set(forms.map(String)).size).toBe(3);

@@ -127,17 +127,6 @@ test("a reply is intact after its database was swapped and flushed", () => {
   expectIntact((writer) => writer.mustChunk("SWAPDB 0 1\r\nSELECT 1\r\nFLUSHDB ASYNC\r\nSELECT 0\r\n"));
 });
 
-test("a reply is intact after PFCOUNT has cached its estimate", () => {
-  const { node, writer, memory } = start();
-  // A stale sparse HyperLogLog with a run of two bytes for each register.
-  const value = `HYLL\x01\0\0\0\0\0\0\0\0\0\0\x80${"\x40\x00".repeat(16_384)}`;
-  writer.must("SET", "k", Buffer.from(value, "latin1"));
-  const reader = new Reader(node, 0).send("GET k\r\n");
-  expect(memory.sharedStrings.count).toBe(1);
-  expect(writer.ask("PFCOUNT", "k")).toBe(":0\r\n");
-  expect(reader.drain() === bulk(value)).toBe(true);
-});
-
 test("a reply is intact after compaction has moved the value", () => {
   expectIntact((writer, memory) => {
     writer.must("DEL", "gap");
