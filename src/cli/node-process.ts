@@ -3,7 +3,7 @@
 import { chooseEngine, chosenEngine, type EngineBuild } from "../engine/binary.ts";
 import { onParentExit, onRelayedSignal, onParentMessage, initialMessages } from "../io/children.ts";
 import { after, every, processMs, steadyMs } from "../io/clock.ts";
-import { absolute, DiskError, readText, remove, replaceFile } from "../io/disk.ts";
+import { absolute, DiskError, problemOf, readText, remove, replaceFile, setMode } from "../io/disk.ts";
 import { bunHeap, NodeGarbageLimiter } from "../io/memory/garbage.ts";
 import {
   canSetProcessTitle,
@@ -253,6 +253,7 @@ function writePidFile(node: Node): () => void {
   const text = `${processId}\n`;
   try {
     replaceFile(path, text);
+    problemOf(() => setMode(path, 0o644)); // monitoring runs as another user
   } catch (error) {
     if (!(error instanceof DiskError)) throw error;
     node.log.write("warning", `Failed to write PID file ${path}: ${error.reason}`);

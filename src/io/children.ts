@@ -4,6 +4,7 @@
 // - External programs, such as an operator's scripts.
 import type { ChildProcess, SpawnOptions } from "node:child_process";
 import { closeSync, fstatSync, openSync, writeSync } from "node:fs";
+import { FILE_MODE } from "./files/file-system.ts";
 import { constants } from "node:os";
 import type { Readable } from "node:stream";
 import { soon } from "./clock.ts";
@@ -118,7 +119,7 @@ export function startChild(
   startMessages: readonly unknown[] = [],
 ): Child {
   const [program = "", ...args] = command;
-  const log = logPath === undefined ? undefined : openSync(logPath, "a");
+  const log = logPath === undefined ? undefined : openSync(logPath, "a", FILE_MODE);
   try {
     const child = trySpawn(program, args, {
       stdio: [
@@ -262,7 +263,7 @@ export async function startDaemon(
 
 function openLog(path: string): number | "ignore" {
   try {
-    const file = openSync(path, "a");
+    const file = openSync(path, "a", FILE_MODE);
     if (fstatSync(file).isFile()) return file;
     closeSync(file); // The path is not a regular file. It could be a pipe such as /dev/stdout, whose reader would see no EOF until the daemon exits.
   } catch {

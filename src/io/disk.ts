@@ -16,7 +16,7 @@ import { FaultDomain, type Resource } from "./fault-domain.ts";
 import { syncDirectory, syncFile } from "./files/fsync.ts";
 import { removeLargeFile, renameOver } from "./files/open-file-names.ts";
 import { codeOf, reasonOf } from "./reason.ts";
-import { fs } from "./files/file-system.ts";
+import { DIRECTORY_MODE, FILE_MODE, fs, openPrivate } from "./files/file-system.ts";
 
 /**
  * The value to store in a file descriptor field after the file is closed. The old descriptor number may be
@@ -148,7 +148,7 @@ export const readByteText = (path: string): string => attempt(path, () => fs.rea
 export const readStandardInput = (): string => attempt("standard input", () => readFileSync(0, "latin1"));
 
 export const append = (path: string, data: string | Uint8Array): void =>
-  attempt(path, () => fs.appendFileSync(path, data));
+  attempt(path, () => fs.appendFileSync(path, data, { mode: FILE_MODE }));
 
 /** Like `append`, but blocks until the file and its name are on disk. */
 export function appendDurably(path: string, data: string): void {
@@ -196,9 +196,9 @@ export const rename = (from: string, to: string): void =>
     fs.rmSync(from);
   });
 
-/** Creates a directory and its parents if they do not exist. Throws DiskError. */
+/** Creates a private directory and its parents if they do not exist. Throws DiskError. */
 export const makeDirectory = (path: string): void => {
-  attempt(path, () => fs.mkdirSync(path, { recursive: true }));
+  attempt(path, () => fs.mkdirSync(path, { recursive: true, mode: DIRECTORY_MODE }));
 };
 
 const temporaryDirectories = new Set<string>();
@@ -224,7 +224,7 @@ export function userDirectory(): string {
   const user = process.getuid?.() ?? 0;
   const path = join(tmpdir(), `slotmesh-${user}`);
   return attempt(path, () => {
-    fs.mkdirSync(path, { recursive: true, mode: 0o700 });
+    fs.mkdirSync(path, { recursive: true, mode: DIRECTORY_MODE });
     const stats = fs.lstatSync(path); // another user may have created it, possibly as a symbolic link
     // Windows reports no owner or mode, and gives each user a temporary directory.
     const isPrivate = process.platform === "win32" || (stats.uid === user && (stats.mode & 0o77) === 0);
@@ -365,25 +365,17 @@ export const isVersionOf = (path: string, other: string): boolean =>
 
 /**
  * Replaces a file atomically: writes a temporary file in the same directory, fsyncs it, renames it and fsyncs
- * the directory. Throws DiskError.
+ * the directory. The new file is private. Throws DiskError.
  * @param isDurable false if the file need not survive a crash. The fsyncs are then skipped, and the old file
  * is deleted just before the rename.
- * @param newMode the permission bits if the file does not exist yet
  */
-export function replaceFile(
-  name: string,
-  data: string | Uint8Array,
-  isDurable = true,
-  newMode = 0o644,
-): void {
+export function replaceFile(name: string, data: string | Uint8Array, isDurable = true): void {
   const path = replaceablePath(name);
   attempt(path, () => {
     const temporary = temporaryOf(path);
     const bytes = typeof data === "string" ? new TextEncoder().encode(data) : data;
     try {
-      // A file with passwords must not become readable by other users.
-      const mode = fs.statSync(path, { throwIfNoEntry: false })?.mode ?? newMode;
-      const file = fs.openSync(temporary, "w", mode & 0o777);
+      const file = openPrivate(temporary, "w");
       try {
         for (let at = 0; at < bytes.length;) at += fs.writeSync(file, bytes, at);
         if (isDurable) syncFile(file);
@@ -461,7 +453,7 @@ export class Spool implements Resource {
   /** @param directory where to create the file */
   constructor(private readonly directory: string) {
     const path = `${directory}/temp-${process.pid}-${performance.now()}.rdb`;
-    this.#file = attempt(path, () => fs.openSync(path, "w+", 0o600));
+    this.#file = attempt(path, () => fs.openSync(path, "w+", FILE_MODE));
     this.#domain?.own(this);
     remove(path);
   }

@@ -15,7 +15,7 @@ import { FaultDomain, type Resource } from "./fault-domain.ts";
 import { syncData } from "./files/fsync.ts";
 import { OpenFile } from "./files/tracked-file.ts";
 import { digest } from "./hash.ts";
-import { fs } from "./files/file-system.ts";
+import { fs, openPrivate } from "./files/file-system.ts";
 
 const HEAD = /^([0-9a-f]{40}) ([0-9a-f]{40}) (\d{10})\n/;
 const HEAD_BYTES = 40 + 1 + 40 + 1 + 10 + 1;
@@ -132,7 +132,7 @@ export class Journal implements Resource {
     if (this.#file !== NO_FILE) return;
     const journal = journalOf(this.path);
     // Do not truncate: the existing record stays valid until it is overwritten.
-    this.#file = attempt(journal, () => fs.openSync(journal, constants.O_RDWR | constants.O_CREAT, 0o644));
+    this.#file = attempt(journal, () => openPrivate(journal, constants.O_RDWR | constants.O_CREAT));
     this.#identity = new OpenFile(journal);
     this.#domain?.own(this);
   }

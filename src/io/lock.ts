@@ -5,7 +5,7 @@ import { FaultDomain } from "./fault-domain.ts";
 import { essentialLibc, lastSystemError, libc } from "./native.ts";
 import { codeOf } from "./reason.ts";
 import { builtin, isDenoBefore, isPermitted, runtimeName } from "./runtime.ts";
-import { fs } from "./files/file-system.ts";
+import { FILE_MODE, fs } from "./files/file-system.ts";
 
 const LOCK_SHARED = 1;
 const LOCK_EXCLUSIVE = 2;
@@ -107,7 +107,7 @@ function open(
   path: string,
   flags: "a" | "r",
 ): { readonly file: number; close(): void } {
-  const file = fs.openSync(path, flags, 0o644); // throws a descriptive error on failure
+  const file = fs.openSync(path, flags, FILE_MODE); // throws a descriptive error on failure
   const isRuntimeFile =
     library === undefined || fs.kernel || (runtimeName === "Deno" && !isDenoBefore("2.7"));
   if (isRuntimeFile) return { file, close: () => fs.closeSync(file) };

@@ -14,7 +14,7 @@ import {
 import { contained, FaultDomain, type Resource } from "./fault-domain.ts";
 import { syncDirectory, syncDirectoryInBackground, syncFile, syncFileInBackground } from "./files/fsync.ts";
 import { removeLargeFile, removeOpenFile, renameOverLarge } from "./files/open-file-names.ts";
-import { fs } from "./files/file-system.ts";
+import { fs, openPrivate } from "./files/file-system.ts";
 
 /** Size of the write buffer, in bytes. */
 const BUFFER = 262_144;
@@ -54,7 +54,7 @@ export class NewFile implements Resource {
   ) {
     const path = (this.#path = replaceablePath(name));
     this.#temporary = temporaryOf(path);
-    this.#file = attempt(path, () => fs.openSync(this.#temporary, "w", 0o644));
+    this.#file = attempt(path, () => openPrivate(this.#temporary, "w"));
     this.#domain?.own(this);
   }
 

@@ -75,10 +75,7 @@ export class InitDirectory {
   write(name: string, text: string): string {
     if (this.read(name) === text) return text;
     const path = this.pathOf(name);
-    if (!exists(directoryOf(path))) {
-      makeDirectory(directoryOf(path));
-      setMode(directoryOf(path), 0o700);
-    }
+    makeDirectory(directoryOf(path));
     updatePrivateFile(path, text);
     if (name.endsWith(".crt")) setMode(path, 0o644);
     this.written.add(name);

@@ -1,5 +1,4 @@
 // Prepares the directory for the node of a worker thread, and restricts how that thread creates files.
-import { appendFileSync } from "node:fs";
 import { join } from "node:path";
 import { pause } from "../../io/clock.ts";
 import { isSocketEntry } from "../../io/lock-entry.ts";
@@ -43,8 +42,7 @@ export async function filesClosed(): Promise<void> {
 }
 
 /**
- * Makes the new files of this thread private, and refuses to open a file without the lock. The umask is not an
- * alternative, because it applies to the whole process.
+ * Makes this thread refuse to open a file without the lock.
  * @param onProgress called for each read and write
  */
 export function restrictFileSystem(lockPath: string, onProgress: () => void): void {
@@ -65,9 +63,8 @@ export function restrictFileSystem(lockPath: string, onProgress: () => void): vo
     readSync: (...call) => withProgress(real.readSync(...call)),
     writeSync: (...call) => withProgress(real.writeSync(...call)),
     writevSync: (...call) => withProgress(real.writevSync(...call)),
-    openSync: (path, flags) => withLock(() => real.openSync(path, flags, 0o600)),
-    mkdirSync: (path, options) => withLock(() => real.mkdirSync(path, { ...options, mode: 0o700 })),
-    appendFileSync: (path, data) => appendFileSync(path, data, { mode: 0o600 }),
+    openSync: (...call) => withLock(() => real.openSync(...call)),
+    mkdirSync: (...call) => withLock(() => real.mkdirSync(...call)),
   });
 }
 

@@ -12,7 +12,7 @@ import { startTimeout } from "../time/real-time.ts";
 import { beginSync } from "./limited-sync.ts";
 import { rewriteInPlace } from "./repair.ts";
 import { SyncJournal } from "./sync-journal.ts";
-import { fs } from "../files/file-system.ts";
+import { fs, openPrivate } from "../files/file-system.ts";
 
 /** Interval for polling an fsync that is still running when the blocking wait of `syncWithin` times out. */
 const POLL_INTERVAL_MS = 1;
@@ -52,8 +52,8 @@ export class AppendFile implements Resource, TrackedFile {
     refusePipe(path);
     if (isNew) remove(journalOf(path)); // remove any journal left over from a deleted file with the same name
     this.#file = attempt(path, () => {
-      if (isNew) fs.closeSync(fs.openSync(path, "w", 0o644)); // Deno cannot truncate and open for appending in one call
-      return fs.openSync(path, "a+", 0o644);
+      if (isNew) fs.closeSync(openPrivate(path, "w")); // Deno cannot truncate and open for appending in one call
+      return openPrivate(path, "a+");
     });
     this.sizeBytes =
       this.syncedBytes =

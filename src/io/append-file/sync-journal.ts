@@ -18,7 +18,7 @@ import { syncData, syncDirectory } from "../files/fsync.ts";
 import { journalOf } from "../journal.ts";
 import { crc32a } from "../hash.ts";
 import { builtin } from "../runtime.ts";
-import { fs } from "../files/file-system.ts";
+import { fs, openPrivate } from "../files/file-system.ts";
 import { rewriteInPlace, withFile } from "./repair.ts";
 
 /**
@@ -87,7 +87,7 @@ export class SyncJournal {
   private constructor(path: string, bootId: string) {
     this.#path = journalOf(path);
     refuseSpecialFile(this.#path);
-    this.file = attempt(this.#path, () => fs.openSync(this.#path, "w", 0o644));
+    this.file = attempt(this.#path, () => openPrivate(this.#path, "w"));
     try {
       attempt(this.#path, () => {
         const empty = Buffer.alloc(SIZE);

@@ -22,6 +22,7 @@ export interface FileSystem {
   fdatasyncSync(file: number): void;
   fsync(file: number, done: Callback): void;
   fdatasync(file: number, done: Callback): void;
+  fchmodSync(file: number, mode: number): void;
   fstatSync(file: number): FileStats;
   statSync(path: string): FileStats;
   statSync(path: string, options: { throwIfNoEntry: false }): FileStats | undefined;
@@ -30,7 +31,7 @@ export interface FileSystem {
   accessSync(path: string, mode: number): void;
   readFileSync(path: string): Buffer;
   readFileSync(path: string, encoding: "utf8" | "latin1"): string;
-  appendFileSync(path: string, data: string | Uint8Array): void;
+  appendFileSync(path: string, data: string | Uint8Array, options?: { mode: number }): void;
   renameSync(from: string, to: string): void;
   rmSync(path: string, options?: nodeFs.RmOptions): void;
   mkdirSync(path: string, options: { recursive?: true; mode?: number }): unknown;
@@ -44,6 +45,20 @@ export interface FileSystem {
 }
 
 export let fs: FileSystem = nodeFs;
+
+/** Only their owner may use the files and directories that slotmesh creates, because they hold data and passwords. */
+export const FILE_MODE = 0o600;
+export const DIRECTORY_MODE = 0o700;
+
+/** Opens a file for writing. An existing file becomes private too, unless it is a device or has another owner. */
+export function openPrivate(path: string, flags: string | number): number {
+  const file = fs.openSync(path, flags, FILE_MODE);
+  try {
+    const stats = fs.fstatSync(file);
+    if (stats.isFile() && (stats.mode & 0o77) !== 0) fs.fchmodSync(file, FILE_MODE);
+  } catch {} // some file systems have no modes
+  return file;
+}
 
 /** Replaces the file system for the whole process. Returns a function that restores the previous one. */
 export function replaceFileSystem(replacement: FileSystem): () => void {

@@ -14,7 +14,7 @@ export function writePrivateFile(path: string, data: string | Uint8Array): void 
  * @param text a byte string
  */
 export function updatePrivateFile(path: string, text: string): void {
-  if (!exists(path) || readByteText(path) !== text) replaceFile(path, bytesOf(text), true, 0o600);
+  if (!exists(path) || readByteText(path) !== text) replaceFile(path, bytesOf(text));
 }
 
 /** Creates or replaces a file with the given permission bits. Throws DiskError. */

@@ -3,7 +3,7 @@
 import { Buffer } from "node:buffer";
 import { attempt, exists, problemOf, replaceFile } from "../disk.ts";
 import { syncFile } from "./fsync.ts";
-import { fs } from "./file-system.ts";
+import { fs, openPrivate } from "./file-system.ts";
 
 /**
  * Error codes that prevent creating a file next to the target or renaming it over the target, although the
@@ -15,10 +15,9 @@ const CANNOT_REPLACE: ReadonlySet<string> = new Set(["EACCES", "EPERM", "EROFS",
  * Replaces a text file atomically or, where the system forbids that, overwrites it in place. Throws
  * DiskError.
  * @param isDurable false to skip fsync
- * @param newMode see `replaceFile`
  */
-export function rewriteFile(path: string, bytes: Uint8Array, isDurable = true, newMode?: number): void {
-  const problem = problemOf(() => replaceFile(path, bytes, isDurable, newMode));
+export function rewriteFile(path: string, bytes: Uint8Array, isDurable = true): void {
+  const problem = problemOf(() => replaceFile(path, bytes, isDurable));
   if (problem === undefined) return;
   if (!CANNOT_REPLACE.has(problem.code) || !exists(path)) throw problem;
   attempt(path, () => overwrite(path, bytes, isDurable));
@@ -30,7 +29,7 @@ export function rewriteFile(path: string, bytes: Uint8Array, isDurable = true, n
  * padding, and the file is then truncated. The file is valid after each of these steps.
  */
 function overwrite(path: string, bytes: Uint8Array, isDurable: boolean): void {
-  const file = fs.openSync(path, "r+");
+  const file = openPrivate(path, "r+");
   try {
     const { size } = fs.fstatSync(file);
     const padded = Buffer.alloc(Math.max(size, bytes.length), "\n");

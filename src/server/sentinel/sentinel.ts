@@ -201,7 +201,7 @@ export class Sentinel implements SentinelApi {
     try {
       const old = readBeforeRewrite(this.#file);
       const text = rewriteConfiguration(old, config, { sentinelLines: writeLines(this.state), users });
-      rewriteFile(this.#file, bytesOf(text), isDurable, 0o600); // the file may contain passwords
+      rewriteFile(this.#file, bytesOf(text), isDurable);
       return undefined;
     } catch (error) {
       if (error instanceof DiskError) return error.reason;

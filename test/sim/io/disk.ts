@@ -208,6 +208,9 @@ export class SimulatedDisk implements FileSystem {
     return encoding === undefined ? entry.cache.toBuffer() : entry.cache.toBuffer().toString(encoding);
   }
 
+  /** The simulated disk stores no modes. */
+  fchmodSync(): void {}
+
   appendFileSync(path: string, data: string | Uint8Array): void {
     const bytes = typeof data === "string" ? Buffer.from(data) : data;
     const file = this.openSync(path, "a");
@@ -319,7 +322,7 @@ function statsOf(entry: Entry): FileStats {
     ino: entry.inode,
     size: isFile ? entry.cache.size : 0,
     nlink: entry.linkCount,
-    mode: isFile ? S_IFREG | 0o644 : S_IFDIR | 0o755,
+    mode: isFile ? S_IFREG | 0o600 : S_IFDIR | 0o700,
     uid: 0,
     mtimeMs: entry.changedAtMs,
     ctimeMs: entry.changedAtMs,
