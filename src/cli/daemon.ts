@@ -1,5 +1,5 @@
 // Implements `daemonize yes`. The original process spawns a background process that runs the node. The
-// original process exits when the background process is serving clients or has reported an error. Only the
+// original process exits when the background process has loaded its data or has reported an error. Only the
 // background process loads the server's modules.
 import { canStartDaemons, startDaemon } from "../io/children.ts";
 import { absolute } from "../io/disk.ts";
@@ -13,7 +13,7 @@ import { quoteIfNeeded } from "../resp/words.ts";
 import { describeExit } from "./describe-exit.ts";
 
 /**
- * Starts the daemon. Resolves with undefined when it is serving, or with an error message. Throws a
+ * Starts the daemon. Resolves with undefined when it has loaded its data, or with an error message. Throws a
  * StartError if the runtime or the configuration source does not allow a daemon.
  * @param command the first command-line argument, such as `server`
  * @param args the remaining arguments of this process

@@ -65,7 +65,7 @@ let current!: { readonly node: Node; removePidFile(): void; isExitRequested: boo
 /**
  * Runs the node until the process exits. Resolves when the data is loaded, and rejects if the node cannot
  * start.
- * @param startedDaemon called when the node begins to reply to clients; undefined if this process is not a
+ * @param startedDaemon called when the node has loaded its data; undefined if this process is not a
  * daemon
  * @param readConfig reads the configuration again, for the next node of a server that has lost its bucket
  */
@@ -111,12 +111,12 @@ export async function runNode(
       if (startedDaemon !== undefined && config.isDefault("pidfile"))
         config.recordPath("pidfile", DAEMON_PID_FILE);
       running.removePidFile = writePidFile(node);
-      startedDaemon?.();
     });
   } catch (error) {
     running.removePidFile();
     throw error;
   }
+  startedDaemon?.();
   logConfigWarnings(node);
   notifyReady(node, manager);
   after(BANNER_DELAY_MS, () => {

@@ -5,6 +5,7 @@ import {
   closeSync,
   constants,
   existsSync,
+  mkdirSync,
   openSync,
   readFileSync,
   symlinkSync,
@@ -120,6 +121,24 @@ describe("a daemon that cannot start", () => {
       const ended = await run([program, "server", ...args.split(" ")], { cwd: dir, env });
       expect(ended).toMatchObject({ code: 1, output: `slotmesh: ${reason}\n` });
     }
+  });
+
+  test("prints why a file cannot be loaded, also if the damage is found late", async () => {
+    const { dir } = await createDaemonDir();
+    const write = "*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$1\r\nv\r\n";
+    mkdirSync(join(dir, "appendonlydir"));
+    writeFileSync(
+      join(dir, "appendonlydir/appendonly.aof.manifest"),
+      "file appendonly.aof.1.incr.aof seq 1 type i\n",
+    );
+    // The node accepts connections after 50 ms of loading.
+    writeFileSync(
+      join(dir, "appendonlydir/appendonly.aof.1.incr.aof"),
+      `${write.repeat(1_000_000)}damage\r\n${write}`,
+    );
+    const ended = await run([program, "server", "redis.conf"], { cwd: dir, env });
+    expect(ended).toMatchObject({ code: 1, output: expect.stringContaining("appendonly.aof.1.incr.aof") });
+    expect(existsSync(join(dir, "slotmesh.pid"))).toBe(false);
   });
 
   test("does not disturb the daemon that already uses the port", async () => {
