@@ -104,7 +104,7 @@ export async function runNode(
     serveBucket(node, { isFirst, isExitRequested: () => running.isExitRequested, readConfig, runNext });
   }
   for (const message of initialMessages())
-    if (message === SIMULATE_DATA_LOSS) node.cluster?.simulateDataLoss();
+    if (message === SIMULATE_DATA_LOSS) await loseData(node);
     else await onNetworkFault(node, message as NetworkFaultMessage);
   try {
     await node.start(() => {
@@ -137,6 +137,12 @@ function tuneBunHeap({ memory, layers }: Node): void {
     if (++ticks % IDLE_GARBAGE_TICKS === 0 || !cron.isIdle) limiter.check(processMs());
     else poller?.waitIdle(GARBAGE_CHECK_MS);
   });
+}
+
+async function loseData(node: Node): Promise<void> {
+  const { DataFiles } = await import("../embed/nodes/data-files.ts");
+  new DataFiles(node).removeAll();
+  node.cluster?.skipRestartCheck();
 }
 
 async function onNetworkFault(node: Node, message: NetworkFaultMessage): Promise<void> {

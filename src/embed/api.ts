@@ -23,7 +23,7 @@ export type AllDirectives = Directives & Readonly<Record<DirectiveName, Directiv
 
 /**
  * Called when a node crashes because of an internal error. `port` identifies the node. Clients and other
- * nodes see the same as after `kill -9`, and nothing is saved. The calling process keeps running. The node's
+ * nodes see the same as after `kill -9`, and a node without an AOF loses its unsaved keys. The calling process keeps running. The node's
  * log has the details.
  */
 export type OnCrash = (error: Error, port: number) => void;
@@ -138,13 +138,13 @@ export interface ServerOptions extends SecurityOptions, InterceptOptions {
   /** TCP port for clients, from 1 to 65535. Default: a free port. */
   readonly port?: number | undefined;
   /**
-   * Directory for the server's files. It is created if necessary and is kept after `stop`. The server also
-   * saves at `process.exit()`. Default: a temporary directory that `stop` removes.
+   * Directory for the server's files. It is created if necessary and is kept after `stop`. Its AOF has every
+   * acknowledged write, however the process ends. Default: a temporary directory that `stop` removes.
    */
   readonly dir?: string | undefined;
   /**
    * Configuration directives. Default: none. The log goes to `node.log` in `dir` unless `logfile` is set
-   * (`""` means standard output). If `dir` is temporary, snapshots are off unless `save` is set.
+   * (`""` means standard output). Without `dir`, the AOF and snapshots are off unless `appendonly` or `save` is set.
    */
   readonly config?: Directives | AllDirectives | undefined;
   /**
@@ -180,9 +180,13 @@ export interface RequestPattern {
 /** Options for `restart`. */
 export interface RestartOptions {
   /**
-   * Saves a snapshot before the node stops, so that its keys, function libraries and search indexes survive even if
-   * persistence is off. If the snapshot cannot be saved, `restart` rejects and the node keeps running.
-   * `restart` also rejects if the node is already stopped and persistence is off. Default: false.
+   * Simulates the loss of the node's data: deletes its AOF and its snapshot, also in a `dir`, and starts it without
+   * keys. The replicas of a master that is still the master then lose their keys too. Default: false.
+   */
+  readonly loseData?: boolean | undefined;
+  /**
+   * Matters only if the node has no AOF and no save points. `true` saves the keys even if that overwrites a snapshot in `dir`, which the node would otherwise
+   * load again as a fixture. `false` acts like `loseData` unless the node has a snapshot.
    */
   readonly keepData?: boolean | undefined;
 }
@@ -242,8 +246,8 @@ export interface NodeHandle extends AssumedPresent<CommandsInDatabases> {
   /** The form that `ReturnType`, a mock or a wrapper of this method sees. */
   command<_T = CommandReply>(name: string, ...args: CommandArgument[]): Promise<CommandReply>;
   /**
-   * Stops the node immediately, like `kill -9`. Data that is not in its files is lost. Does nothing if the
-   * node is not running.
+   * Stops the node immediately, like `kill -9`. A later `restart` finds every acknowledged write, unless `config` turns
+   * the AOF off. Does nothing if the node is not running.
    */
   kill(): Promise<void>;
   /**
@@ -258,9 +262,8 @@ export interface NodeHandle extends AssumedPresent<CommandsInDatabases> {
    * was stopped. Other slotmesh processes do not choose the port of a stopped node as a free port. After `stop` of
    * a single server, that protection lasts at most a minute. Under Deno, a single server has it only during `restart`.
    *
-   * In a temporary directory, `save` and `appendonly` are off by default. The node then **loses its keys**
-   * unless `keepData` is set. If the node is a master, its replicas then sync the empty data set, so the
-   * whole shard loses its keys.
+   * The node keeps its keys, function libraries and search indexes unless `loseData` is set. A running node without an AOF
+   * saves a snapshot first. If that fails, `restart` rejects and the node keeps running.
    */
   restart(options?: RestartOptions): Promise<void>;
   /**
@@ -550,7 +553,7 @@ export interface OpenOptions {
   /** TCP port on 127.0.0.1. Default: the port that the directory used last, or a free port for a new directory. */
   readonly port?: number | undefined;
   /**
-   * Configuration directives, such as `{ appendfsync: "always" }`. Those that would change the address, the password,
+   * Configuration directives, such as `{ maxmemory: "1gb" }`. Those that would change the address, the password,
    * the role or the data files are refused. Snapshots are off unless `save` is set, and the log is `node.log` in `dir`
    * unless `logfile` is set. Default: none.
    */
@@ -641,7 +644,7 @@ export interface ClusterOptions extends SecurityOptions, InterceptOptions {
   readonly port?: number | undefined;
   /**
    * Directory for the nodes' files, with one subdirectory per node. It is kept after `stop`, and a later
-   * start with the same number of nodes reuses it. The nodes also save at `process.exit()`.
+   * start with the same number of nodes reuses it. Their AOFs have every acknowledged write.
    * Default: a temporary directory that `stop` removes.
    */
   readonly dir?: string | undefined;

@@ -5,8 +5,8 @@ import { fromUnicode } from "../resp/byte-text.ts";
 import { ReplyError } from "../resp/errors.ts";
 import type { RequestFault, RequestFaults } from "../server/execution/faults.ts";
 import type { EmbeddedServer, NodeHandle } from "./api.ts";
-import { readAmount, readHookFlag, readNumber, readOptions, readString } from "./validation/arguments.ts";
-import { invalid, type Options, typeOf } from "./validation/values.ts";
+import { readAmount, readHookFlags, readNumber, readOptions, readString } from "./validation/arguments.ts";
+import { ArgumentError, invalid, type Options, typeOf } from "./validation/values.ts";
 import { addClientOptions, type ClientOptionName, nodeClientOptions } from "./client-options.ts";
 import { commandMethodsOn } from "./command.ts";
 import { asHook } from "./hook.ts";
@@ -71,10 +71,7 @@ export function nodeMethods(node: EmbeddedNode): Omit<NodeHandle, keyof Address 
     ...commandMethodsOn(node),
     kill: () => node.kill(),
     stop: () => node.stop(),
-    restart: asHook(async (options) => {
-      const keepsData = readHookFlag("restart", options, "keepData");
-      await (keepsData ? node.restartWithData() : node.restart()).catch(rethrowWithPath);
-    }),
+    restart: asHook(async (options) => await restart(node, options).catch(rethrowWithPath)),
     pause: () => node.pause(),
     resume: () => node.resume(),
     failOn: (value) => {
@@ -87,6 +84,15 @@ export function nodeMethods(node: EmbeddedNode): Omit<NodeHandle, keyof Address 
       faults().add({ ...readPattern(options), answer: readAmount("ms", options.ms) });
     },
   };
+}
+
+async function restart(node: EmbeddedNode, options: unknown): Promise<void> {
+  const { loseData, keepData } = readHookFlags("restart", options, ["loseData", "keepData"]);
+  if (loseData && keepData) throw new ArgumentError("loseData and keepData cannot be combined");
+  const { files } = node;
+  if (loseData || (keepData === false && !files.hasPersistence && !files.hasSnapshot))
+    await node.restartAfter(() => files.removeAll());
+  else await node.restart(keepData);
 }
 
 function readPattern({ command, key, times = Infinity }: Options): Omit<RequestFault, "answer"> {

@@ -29,7 +29,7 @@ export function restartPolicyOf(deployment: HandleNodes): RestartPolicy<Embedded
     healNetwork: () => (deployment.kind === "cluster" ? deployment.cluster.heal() : undefined),
     untilReplaced: async (node) => ((await untilReplaced(deployment, node)) ? undefined : NOT_PROMOTED),
     start: (node) => node.restart().then(() => rejoin(node)),
-    restartWithData: (node) => node.restartWithData().then(() => rejoin(node)),
+    restartWithData: (node) => node.restart().then(() => rejoin(node)),
   });
 }
 

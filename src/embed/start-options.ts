@@ -30,6 +30,10 @@ const READERS = {
 };
 
 function read(method: StartFunction, value: unknown): Values<typeof READERS> {
+  if (method === "startSentinels" && (value as ServerOptions | null)?.dir)
+    throw new ArgumentError(
+      "startSentinels keeps no data after stop: remove dir, or use startServer or startCluster",
+    );
   const values = readStartOptions(method, value, READERS);
   refuseConflicts(values);
   warnOfOverrides(method, values);

@@ -15,7 +15,7 @@ import { nodesNamed, portOf, type RunningNode } from "../running-node.ts";
 import { suggestion } from "../../config/nearest.ts";
 import { SIMULATE_DATA_LOSS } from "./data-loss.ts";
 import { NetworkFaults } from "./network-faults.ts";
-import { describeData, type NodeData } from "./persistence.ts";
+import { findUnmaintainedSnapshot } from "./persistence.ts";
 
 /**
  * The cluster's ports and `cluster-node-timeout`. `slotmesh chaos --for <seconds>` fetches them with a
@@ -43,13 +43,17 @@ export interface Supervised {
 /** Maximum time to wait for a node's process to exit. */
 const EXIT_TIMEOUT_MS = 60_000;
 
-/** The request that `restart --keep-data` sends. */
-export const RESTART_WITH_DATA = "restart-with-data";
+/** The request that `restart --lose-data` sends. */
+export const RESTART_WITHOUT_DATA = "restart-without-data";
 /** The dashboard's restart: a running node keeps its keys, and a stopped master waits to be replaced. */
 export const RESTART_SAFELY = "restart-safely";
 
 /** The states in which a node has a process. */
 const UP = ["running", "paused"] as const;
+/** The states from which a node can be restarted. */
+const RESTARTABLE = [...UP, "down", "ended"] as const;
+
+const hasProcess = ({ state }: RunningNode): boolean => state === "running" || state === "paused";
 
 export class Faults {
   readonly #requests = new Sequence();
@@ -91,11 +95,11 @@ export class Faults {
       case "stop":
         return await this.#each(args, UP, (node) => this.#end(node, "SIGTERM"));
       case "restart":
-        return await this.#each(args, [...UP, "down", "ended"], (node) => this.#restart(node));
-      case RESTART_WITH_DATA:
-        return await this.#each(args, UP, (node) => this.#restartWithData(node));
+        return await this.#each(args, RESTARTABLE, (node) => this.#restart(node));
+      case RESTART_WITHOUT_DATA:
+        return await this.#each(args, RESTARTABLE, (node) => this.#restartWithoutData(node));
       case RESTART_SAFELY:
-        return await this.#each(args, [...UP, "down", "ended"], (node) => this.policy.restart(node));
+        return await this.#each(args, RESTARTABLE, (node) => this.policy.restart(node));
       case "pause":
         return await this.#each(args, UP, (node) => this.#pause(node));
       case "resume":
@@ -165,27 +169,28 @@ export class Faults {
   }
 
   async #restart(node: RunningNode): Promise<string> {
-    if (node.state === "running" || node.state === "paused") await this.#end(node, "SIGTERM");
-    const { role, loadedKeys, unmaintainedSnapshot } = await this.#start(node, [SIMULATE_DATA_LOSS]);
-    const running = `was restarted as process ${node.child.pid}`;
-    if (role !== "master" || loadedKeys > 0 || unmaintainedSnapshot === undefined) return running;
-    return `${running}, without its keys: persistence is off. Its replicas lose theirs too if it stays master. Use --keep-data to keep them`;
+    return await (hasProcess(node) ? this.#restartWithData(node) : this.#startStopped(node));
   }
 
-  /**
-   * Saves a snapshot, even if persistence is off, and restarts. If the save fails, the node keeps running.
-   */
+  async #restartWithoutData(node: RunningNode): Promise<string> {
+    if (hasProcess(node)) await this.#end(node, "SIGKILL");
+    return `${await this.#startStopped(node, [SIMULATE_DATA_LOSS])}, without its keys`;
+  }
+
+  /** A node without persistence saves a snapshot first. If the save fails, the node keeps running. */
   async #restartWithData(node: RunningNode): Promise<string> {
     if (node.state === "paused") this.#resume(node);
-    const before = await withLink(this.cluster.connectTo(node), describeData);
-    if (before.role === "sentinel") return await this.#restart(node);
+    const snapshot = await withLink(this.cluster.connectTo(node), findUnmaintainedSnapshot);
+    if (snapshot === undefined) {
+      await this.#end(node, "SIGTERM");
+      return await this.#startStopped(node);
+    }
     await this.#saveAndStop(node);
-    const { unmaintainedSnapshot } = await this.#start(node);
-    // If persistence is off, delete the snapshot that was created for this restart. Nothing would update the
-    // file, so a later restart would load stale keys from it.
-    if (unmaintainedSnapshot !== undefined && before.unmaintainedSnapshot?.exists === false)
-      remove(unmaintainedSnapshot.path);
-    return `was restarted as process ${node.child.pid}, with its keys`;
+    const result = await this.#startStopped(node);
+    // Delete the snapshot that was created for this restart. Nothing would update the file, so a later restart
+    // would load stale keys from it.
+    if (!snapshot.exists) remove(snapshot.path);
+    return result;
   }
 
   async #saveAndStop(node: RunningNode): Promise<void> {
@@ -199,11 +204,6 @@ export class Faults {
     throw new Error(
       `node ${node.port} could not save its data and keeps running (${outcome.reply}). Its log: ${node.logPath}`,
     );
-  }
-
-  async #start(node: RunningNode, messages?: readonly string[]): Promise<NodeData> {
-    await this.#startStopped(node, messages);
-    return await withLink(this.cluster.connectTo(node), describeData);
   }
 
   async #failover(node: RunningNode): Promise<string> {

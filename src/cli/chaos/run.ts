@@ -7,7 +7,7 @@ import { randomFraction, seededFractions } from "../../io/random.ts";
 import { onOutputClosed } from "../../io/terminal.ts";
 import { Flags, usageError } from "../command-line/flags.ts";
 import { askSupervisor, runningClusterPorts } from "./control-socket.ts";
-import { RESTART_WITH_DATA, type ClusterShape } from "./faults.ts";
+import { RESTART_WITHOUT_DATA, type ClusterShape } from "./faults.ts";
 
 /**
  * Maximum duration of a random fault, in multiples of `cluster-node-timeout`. With this limit, some faults
@@ -23,10 +23,11 @@ export async function runChaos(args: readonly string[]): Promise<void> {
     const seconds = readNumber(flags, "for");
     if ((seconds === undefined) === (flags.words.length === 0))
       throw usageError("chaos", "specify either a fault or --for");
-    const keepsData = flags.has("keep-data");
-    if (keepsData && flags.words[0] !== "restart")
-      throw usageError("chaos", "--keep-data is only for restart");
-    const words = keepsData ? [RESTART_WITH_DATA, ...flags.words.slice(1)] : flags.words;
+    const [dataFlag, other] = ["lose-data", "keep-data"].filter((name) => flags.has(name));
+    if (other !== undefined) throw usageError("chaos", "specify either --lose-data or --keep-data");
+    if (dataFlag !== undefined && flags.words[0] !== "restart")
+      throw usageError("chaos", `--${dataFlag} is only for restart`);
+    const words = dataFlag === "lose-data" ? [RESTART_WITHOUT_DATA, ...flags.words.slice(1)] : flags.words;
     const seed = readNumber(flags, "seed") ?? Math.floor(randomFraction() * 1e6);
     const port = await selectCluster(readNumber(flags, "port"));
     const ask = (...request: readonly string[]): Promise<string> => askSupervisor(port, request);

@@ -1,7 +1,9 @@
-// Checks for and removes the RDB snapshot and AOF files from which an embedded node loads its keys when it
+// Checks for, writes and removes the RDB snapshot and AOF files from which a node loads its keys when it
 // restarts. The methods throw DiskError if a file operation fails.
 import { absolute, exists, listDirectory, remove } from "../../io/disk.ts";
+import { FaultDomain } from "../../io/fault-domain.ts";
 import type { Node } from "../../server/node.ts";
+import { SnapshotFile } from "../../server/persistence/snapshot-file.ts";
 
 export class DataFiles {
   /** Empty if `dbfilename` is empty. */
@@ -10,7 +12,7 @@ export class DataFiles {
   readonly #hasSavePoints: boolean;
   readonly #aof: { readonly dir: string; readonly prefix: string } | undefined;
 
-  /** @param node a node that has just started */
+  /** @param node a node that has just started, or that is alone in its directory */
   constructor({ config, directory, isDurable, persistence }: Node) {
     this.snapshotPath = persistence.path;
     this.#isTemporary = !isDurable;
@@ -24,8 +26,39 @@ export class DataFiles {
     return this.#hasSavePoints || this.#aof !== undefined;
   }
 
+  get hasAof(): boolean {
+    return this.#aof !== undefined;
+  }
+
   get hasSnapshot(): boolean {
     return this.snapshotPath !== "" && exists(this.snapshotPath);
+  }
+
+  /** True if the caller's directory has a snapshot that the node loads but never updates, such as a test fixture. */
+  get hasFixture(): boolean {
+    return !this.#isTemporary && !this.hasPersistence && this.hasSnapshot;
+  }
+
+  /**
+   * Writes the snapshot from the memory of a node that was killed or has stopped. That memory has every acknowledged
+   * write, so a node that ends with this process needs no AOF.
+   */
+  saveStopped({ layers, persistence, port }: Node): void {
+    if (layers.base.conditions.isLoading) return; // a replica in a full sync, which it repeats
+    if (layers.execution.scripting.hasPartialWrites)
+      throw new Error(
+        `the node on port ${port} was killed during a script that had written: restart it with loseData, or set appendonly`,
+      );
+    // The stopped node's domain runs nothing. This one cancels the timers that the save starts.
+    const domain = new FaultDomain(() => {});
+    const options = { isAofBase: false, history: persistence.currentHistory, syncsIncrementally: false };
+    try {
+      domain.within(() =>
+        new SnapshotFile(layers.persistence.snapshotFile, this.snapshotPath, options).writeBlocking(),
+      );
+    } finally {
+      domain.abort();
+    }
   }
 
   removeSnapshot(): void {
@@ -52,6 +85,16 @@ export class DataFiles {
    */
   removeMaintainedData(): void {
     if (this.#isTemporary || this.#hasSavePoints) this.removeSnapshot();
+    this.#removeAof();
+  }
+
+  /** Like `removeMaintainedData`, but keeps no snapshot. */
+  removeAll(): void {
+    this.removeSnapshot();
+    this.#removeAof();
+  }
+
+  #removeAof(): void {
     if (this.#aof === undefined) return;
     const { dir, prefix } = this.#aof;
     for (const name of listDirectory(dir)) if (name.startsWith(`${prefix}.`)) remove(absolute(name, dir));

@@ -2,7 +2,7 @@
 // restart, kill and pause.
 //
 // There are three ways to stop a node:
-// - `kill` acts like SIGKILL, and saves nothing. The node can restart.
+// - `kill` acts like SIGKILL. The node can restart.
 // - `stop` acts like SHUTDOWN. The node can restart.
 // - `stopPermanently` saves without waiting for replicas, and releases the ports. The node cannot restart.
 import { Sequence, untilSoon } from "../../io/clock.ts";
@@ -26,7 +26,7 @@ import { scheduleMicrotask } from "../../io/time/tasks.ts";
 import type { Cluster } from "../../server/cluster/cluster.ts";
 import { logStartupError } from "../../server/lifecycle/startup-errors.ts";
 import type { Node } from "../../server/node.ts";
-import type { OnCrash } from "../api.ts";
+import type { Directives, OnCrash } from "../api.ts";
 import type { ClientAccess } from "../client-options.ts";
 import type { Interception } from "./interception.ts";
 import type { EmbeddedTls } from "./tls.ts";
@@ -40,6 +40,9 @@ import { libraryLogin } from "./users.ts";
 /** Interval for polling whether a shutdown has finished. */
 const POLL_INTERVAL_MS = 1;
 
+/** With one of these directives, only the files decide which keys survive a kill. */
+const PERSISTENCE_DIRECTIVE = /^(save|appendonly)$/i;
+
 interface EmbeddedNodeOptions {
   readonly dir: string;
   /** The node releases the claim when it stops permanently or is garbage collected. */
@@ -48,9 +51,19 @@ interface EmbeddedNodeOptions {
   readonly ownsDir?: boolean;
   /** True for the node of `startServer`, which never stops permanently. Default: false. */
   readonly isSingle?: boolean;
+  readonly config?: Directives | undefined;
   readonly onCrash?: OnCrash | undefined;
   readonly certificates?: EmbeddedTls | undefined;
   readonly interception?: Interception | undefined;
+}
+
+interface RestartPlan {
+  /** See `#shutDown`. */
+  readonly mustSave?: boolean;
+  /** See `start`. */
+  readonly isEmpty?: boolean;
+  /** Called while the node is stopped. */
+  readonly prepare?: () => void;
 }
 
 /** A restartable node. Each start uses a new `Node` instance. */
@@ -62,6 +75,8 @@ export class EmbeddedNode {
   #pendingTransitions = 0;
   #isStoppedPermanently = false;
   #files: DataFiles | undefined;
+  /** The latest run, if its memory stands in for the files of a temporary directory. */
+  #keysInMemory: Node | undefined;
   /** Undoes `#register`. */
   #unregister: (() => void) | undefined;
 
@@ -81,10 +96,14 @@ export class EmbeddedNode {
     return this.options.dir;
   }
 
-  /** Starts the node. On failure, rejects with a StartError and leaves the node stopped. */
-  async start(): Promise<void> {
+  /**
+   * Starts the node. On failure, rejects with a StartError and leaves the node stopped.
+   * @param isEmpty true if the node is meant to have no keys, so that no replica should replace it
+   */
+  async start(isEmpty = !this.node.isDurable): Promise<void> {
     const { node } = this;
-    const { onCrash = printCrash, interception } = this.options;
+    const { onCrash = printCrash, interception, config = {} } = this.options;
+    if (isEmpty) node.cluster?.skipRestartCheck();
     node.domain.keepsProcessAlive = interception === undefined;
     trackNode(node);
     await node
@@ -100,7 +119,11 @@ export class EmbeddedNode {
     this.#files = new DataFiles(node); // must follow `start`, which may choose other file names if several nodes share a directory
     const needsFiles = this.#files.hasPersistence || node.config.loaded.has("cluster-enabled");
     if (interception?.isImplicit && !needsFiles && !this.#files.hasSnapshot) removeUntilUsed(this.dir);
+    const hasOwnPersistence =
+      this.#files.hasPersistence || Object.keys(config).some((name) => PERSISTENCE_DIRECTIVE.test(name));
+    this.#keysInMemory = node.isDurable || hasOwnPersistence || node.config.isSentinel ? undefined : node;
     node.onCrash = (cause) => {
+      this.#keysInMemory = undefined; // the state of a crashed node is not trustworthy
       const error = cause instanceof Error ? cause : new Error(String(cause));
       scheduleMicrotask(() => onCrash(error, node.port)); // call `onCrash` outside the node's call stack, so that its exceptions cannot affect the node
     };
@@ -267,38 +290,41 @@ export class EmbeddedNode {
   }
 
   /**
-   * Stops the node if it is running, and starts it again. If the start fails, rejects and leaves the node
-   * stopped.
+   * Stops the node if it is running, and starts it again with its keys. If they cannot be saved, rejects and leaves
+   * the node as it was. If the start fails, rejects and leaves the node stopped.
+   * @param replacesFixture true to save the keys even if that overwrites a fixture
    */
-  restart(): Promise<void> {
-    return this.restartAfter(() => {});
-  }
-
-  /** Like `restart`, but calls `prepare` while the node is stopped. */
-  restartAfter(prepare: () => void): Promise<void> {
+  restart(replacesFixture = false): Promise<void> {
     return this.#enqueue(async () => {
       this.#requireRestartable();
-      await this.#stopAndStart(false, prepare);
-    });
-  }
-
-  /** Like `restart`, but saves a snapshot first. If the save fails, rejects and leaves the node running. */
-  restartWithData(): Promise<void> {
-    if (this.node.layers.sentinel !== undefined) return this.restart();
-    return this.#enqueue(async () => {
-      this.#requireRestartable();
-      const { files, port } = this;
-      if (!this.isRunning && !files.hasPersistence)
+      const { files, node, isRunning } = this;
+      if (node.config.isSentinel || files.snapshotPath === "" || (files.hasFixture && !replacesFixture))
+        return await this.#stopAndStart({});
+      if (isRunning && node.persistence.path !== files.snapshotPath)
         throw new Error(
-          `cannot keep the data: the node on port ${port} is not running and has no persistence`,
+          `cannot keep the data: CONFIG SET has changed dir or dbfilename on port ${this.port}. Change it back, or restart with loseData`,
         );
-      if (this.isRunning && this.node.persistence.path !== files.snapshotPath)
-        throw new Error(`cannot keep the data: CONFIG SET has changed dir or dbfilename on port ${port}`);
       // If persistence is off, delete the snapshot after this restart. Nothing would update the file, so a
       // later restart would load stale keys from it.
       const isSnapshotTransient = !files.hasPersistence && !files.hasSnapshot;
-      await this.#stopAndStart(true);
+      const saveIfKilled = (): void => {
+        const wasSaved = isRunning && node.shutdown.isPrepared;
+        if (!wasSaved && this.#keysInMemory !== undefined) files.saveStopped(this.#keysInMemory);
+      };
+      await this.#stopAndStart({
+        mustSave: !files.hasAof || node.aof.state !== "on",
+        prepare: saveIfKilled,
+      });
       if (isSnapshotTransient) files.removeSnapshot();
+    });
+  }
+
+  /** Restarts the node without saving its keys. `prepare` runs while the node is stopped, and removes its files. */
+  restartAfter(prepare: () => void): Promise<void> {
+    return this.#enqueue(async () => {
+      this.#requireRestartable();
+      this.#keysInMemory = undefined;
+      await this.#stopAndStart({ isEmpty: true, prepare });
     });
   }
 
@@ -307,7 +333,7 @@ export class EmbeddedNode {
       throw new Error(`the node on port ${this.port} has been stopped permanently`);
   }
 
-  async #stopAndStart(mustSave: boolean, prepare?: () => void): Promise<void> {
+  async #stopAndStart({ mustSave = false, isEmpty = false, prepare }: RestartPlan): Promise<void> {
     if (this.options.isSingle) this.options.interception?.enable();
     await this.options.claim.acquire(); // a single server may have released it
     try {
@@ -316,7 +342,7 @@ export class EmbeddedNode {
       resumeClock(this.dir);
       prepare?.();
       this.node = this.remake();
-      await this.start();
+      await this.start(isEmpty);
     } finally {
       this.#releaseClaimUnderDeno();
     }
@@ -407,6 +433,7 @@ export class EmbeddedNode {
   #removeDir(): void {
     if (this.options.interception?.isImplicit) removeUntilUsed(this.dir);
     else if (this.options.ownsDir) removeDirectory(this.dir);
+    if (this.options.ownsDir) this.#keysInMemory = undefined;
   }
 }
 

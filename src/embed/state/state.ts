@@ -10,7 +10,7 @@ import { isBusy } from "../nodes/node-reset.ts";
 import type { EmbeddedNode } from "../nodes/node.ts";
 import { firstUnmet, type UnmetCondition } from "../nodes/readiness.ts";
 import { isUnfinished, unfinishedCallsOn } from "../requests/calls.ts";
-import { readHookFlag } from "../validation/arguments.ts";
+import { readHookFlags } from "../validation/arguments.ts";
 import { Reset } from "./reset.ts";
 import { Restore } from "./restore.ts";
 import { type Setup, setupOf } from "./setup.ts";
@@ -37,7 +37,7 @@ export class State {
     const initialSetup = this.#initial.get(topology.nodes[0]!)!;
     return {
       reset: asHook(async (options) =>
-        this.#reset(readHookFlag("reset", options, "keepSetup")).catch(rethrowWithPath),
+        this.#reset(readHookFlags("reset", options, ["keepSetup"]).keepSetup ?? false).catch(rethrowWithPath),
       ),
       snapshot: () =>
         this.#withShards("take a snapshot", (shards) => takeSnapshot(topology.name, shards, initialSetup)),

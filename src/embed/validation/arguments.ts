@@ -39,15 +39,26 @@ export const readOptionalOptions: typeof readOptions = (method, value, names, ex
 };
 
 /**
- * Reads the only option of a method that also serves as a test hook. The runner then passes its own argument,
+ * Reads the boolean options of a method that also serves as a test hook. The runner then passes its own argument,
  * which needs no warning: a function in Vitest, and an instance of a class in node:test.
  */
-export function readHookFlag(method: string, value: unknown, name: string): boolean {
-  if (typeof value === "function") return false;
+export function readHookFlags<Name extends string>(
+  method: string,
+  value: unknown,
+  names: readonly Name[],
+): Partial<Record<Name, boolean>> {
+  if (typeof value === "function") return {};
   const isInstance = isObject(value) && ![undefined, "Object"].includes(value.constructor?.name);
-  const flag = (isInstance ? value : readOptionalOptions(method, value, [name]))[name] ?? false;
-  if (typeof flag !== "boolean") throw invalid(name, "a boolean", flag);
-  return flag;
+  const options: Readonly<Record<string, unknown>> = isInstance
+    ? value
+    : readOptionalOptions(method, value, names);
+  const flags: Partial<Record<Name, boolean>> = {};
+  for (const name of names) {
+    const flag = options[name] ?? undefined;
+    if (typeof flag === "boolean") flags[name] = flag;
+    else if (flag !== undefined) throw invalid(name, "a boolean", flag);
+  }
+  return flags;
 }
 
 function hintFor(unknown: string, names: readonly string[]): string {

@@ -96,7 +96,7 @@ export class Cluster implements ClusterApi, NeededFiles {
   #triedAtMs = 0;
   #hasStarted = false;
   #addressWaitMs = 0;
-  #simulatesDataLoss = false;
+  #skipsRestartCheck = false;
   #settingsVersion: string | undefined;
 
   /** Throws StartError if nodes.conf is in use or invalid. */
@@ -120,7 +120,8 @@ export class Cluster implements ClusterApi, NeededFiles {
       staleSlots: () => parts.slotEffects.staleSlots,
       isDurable: () => config.flag("appendonly"),
       replicationOffset: () => parts.backlog.end,
-      dataPosition: () => (this.#emptiesShard ? undefined : parts.effects.dataPosition()),
+      dataPosition: () =>
+        this.#skipsRestartCheck && this.isMaster ? undefined : parts.effects.dataPosition(),
       isShuttingDown: () => parts.effects.isShuttingDown,
       interest: () => parts.pubsub.interest,
     };
@@ -190,17 +191,11 @@ export class Cluster implements ClusterApi, NeededFiles {
   }
 
   /**
-   * Makes a restarted master without persistence keep its role, so that its replicas lose their keys too. An embedded
-   * node in a temporary directory always does that. Call it before `start`.
+   * Makes a master keep its role without comparing its data with that of its replicas. If it has no keys, they lose
+   * theirs too. Call it before `start`.
    */
-  simulateDataLoss(): void {
-    this.#simulatesDataLoss = true;
-  }
-
-  get #emptiesShard(): boolean {
-    const { config, isDurable } = this.parts;
-    const hasPersistence = config.flag("appendonly") || config.value("save").length > 0;
-    return (this.#simulatesDataLoss || !isDurable) && this.isMaster && !hasPersistence;
+  skipRestartCheck(): void {
+    this.#skipsRestartCheck = true;
   }
 
   /** Makes a new solo node check whether its address belongs to a cluster. Call it before `start`. */

@@ -30,6 +30,7 @@ export interface PersistenceLayer {
   /** What loaders write keys into. */
   readonly keyspace: KeyspaceParts;
   readonly snapshots: Snapshots;
+  readonly snapshotFile: SnapshotFileParts;
   readonly storedCatalog: StoredCatalog;
   readonly dataDirectory: DataDirectory;
   readonly fileCheck: FileCheck;
@@ -152,6 +153,7 @@ export function createPersistence(lower: LowerLayers): PersistenceLayer {
   return {
     keyspace,
     snapshots,
+    snapshotFile,
     storedCatalog,
     dataDirectory,
     fileCheck,

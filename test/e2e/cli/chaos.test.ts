@@ -79,30 +79,36 @@ test("stop shuts a node down, and restart runs the same node in a new process", 
   expect((await nodesOf(port)).find(({ id }) => id === before.id)?.port).toBe(port);
 });
 
-test("restart reports that a master has lost its keys, and keeps them with --keep-data", async () => {
+test.each([
+  ["an AOF", []],
+  ["no persistence", ["--save", ""]],
+])("with %s, restart keeps a master's keys unless --lose-data is given", async (_, settings) => {
   const port = await freePortRun(2);
-  const cluster = await startCluster("--port", port, "--masters", 1);
+  const cluster = await startCluster("--port", port, "--masters", 1, ...settings);
   const restart = (...flags: readonly string[]): Promise<ExitResult> =>
     attempt("--port", port, "restart", ...flags, port);
   await redisCli(["-p", port, "set", "key", "value"]);
-  const kept = await restart("--keep-data");
-  expect(kept.output).toMatch(/^\d+ was restarted as process \d+, with its keys\n$/);
+  expect((await restart()).output).toMatch(/^\d+ was restarted as process \d+\n$/);
   expect((await info(port, "keyspace"))["db0"]).toStartWith("keys=1,");
 
-  const { dir } = Object.fromEntries([(await redisCli(["-p", port, "config", "get", "dir"])).split("\n")]);
-  mkdirSync(`${dir}/dump.rdb`); // a directory at this path makes the save fail; mkdirSync also checks that the previous restart left no RDB file
-  const failed = await restart("--keep-data");
-  expect(failed).toMatchObject({ code: 1, output: expect.stringContaining("could not save") });
+  if (settings.length === 0) {
+    expect(await attempt("--port", port, "kill", port)).toMatchObject({ code: 0 });
+    expect(await restart()).toMatchObject({ code: 0 });
+  } else {
+    const { dir } = Object.fromEntries([(await redisCli(["-p", port, "config", "get", "dir"])).split("\n")]);
+    mkdirSync(`${dir}/dump.rdb`); // a directory at this path makes the save fail; mkdirSync also checks that the previous restart left no RDB file
+    expect(await restart()).toMatchObject({ code: 1, output: expect.stringContaining("could not save") });
+    rmdirSync(`${dir}/dump.rdb`);
+  }
   expect((await info(port, "keyspace"))["db0"]).toStartWith("keys=1,");
-  rmdirSync(`${dir}/dump.rdb`);
 
-  expect((await restart()).output).toMatch(/without its keys.*--keep-data/);
+  expect((await restart("--lose-data")).output).toEndWith("without its keys\n");
   expect(await redisCli(["-p", port, "dbsize"])).toBe("0\n");
   await eventually(
     async () => (await redisCli(["-p", port + 1, "dbsize"])) === "0\n",
     "the replica is empty",
   );
-  const misplaced = await attempt("--port", port, "kill", "--keep-data", port);
+  const misplaced = await attempt("--port", port, "kill", "--lose-data", port);
   expect(misplaced).toMatchObject({ code: 1, output: expect.stringContaining("only for restart") });
   await cluster.stop();
 });

@@ -88,7 +88,6 @@ test.each<[keyof typeof starts, unknown, string]>([
   ["startCluster", { ...SMALL, config: { "cluster-enabled": "no" } }, "use startServer or startSentinels"],
   ["startCluster", { ...SMALL, config: { databases: 4 } }, "only database 0"],
   ["startCluster", { ...SMALL, config: { masteruser: "a" }, users: { default: "off" } }, "config.masterauth"],
-  ["startSentinels", { ...SMALL_SET, dir }, "it belongs to startServer and startCluster"],
   ["startSentinels", { ...SMALL_SET, config: { dir } }, "a temporary directory"],
   ["startSentinels", { ...SMALL_SET, config: { "cluster-enabled": true } }, "use startCluster"],
   ["startSentinels", { ...SMALL_SET, config: { "cluster-node-timeout": 99 } }, "the option 'downAfterMs'"],

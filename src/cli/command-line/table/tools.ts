@@ -35,8 +35,7 @@ export const TOOL_COMMANDS = {
     words: {
       kill: "kill the nodes on the given ports, like kill -9; they stay down until restarted: kill 8001 8002",
       stop: "shut nodes down gracefully, like SHUTDOWN; they stay down until restarted",
-      restart:
-        "restart nodes; a restarted master and its replicas lose all keys, unless you pass --keep-data or the cluster has a --dir",
+      restart: "restart nodes, which keep their keys",
       pause: "pause nodes, like SIGSTOP: connections stay open, but nothing is answered",
       resume: "resume paused nodes",
       failover: "promote a replica to master without losing writes",
@@ -47,7 +46,10 @@ export const TOOL_COMMANDS = {
       heal: "undo all faults and wait until the cluster is healthy",
     },
     flags: {
-      "keep-data": { about: "with restart: save a snapshot first, so that the node keeps its keys" },
+      "lose-data": {
+        about: "with restart: delete the node's data files; a master also empties its replicas",
+      },
+      "keep-data": { about: "with restart: keep the keys, which is the default" },
       for: {
         value: "seconds",
         about: "inject random faults for this long, healing each one before the next",
