@@ -96,7 +96,7 @@ function reloadCertificate(context: TlsContext | undefined, log: Log): void {
     log.warn(`Keeping the previous TLS certificates: ${result.error.reason}`);
 }
 
-/** An empty file revokes all tokens. */
+/** Only the valid lines count, so that a mistake elsewhere in the file cannot undo a revocation. */
 async function reloadTokens(
   service: RestService,
   file: string,
@@ -105,8 +105,9 @@ async function reloadTokens(
 ): Promise<void> {
   try {
     refuseSpecialFile(file); // reading a pipe again would block, or find it empty
-    const failures = await service.replaceTokens(restricted(readTokenFile(file)));
-    for (const failure of failures) log.warn(`Skipped a token: ${failure}`);
+    const skip = (reason: string): void => log.warn(`Skipped a token: ${reason}`);
+    const entries = readTokenFile(file, ({ message }) => skip(message));
+    for (const failure of await service.replaceTokens(restricted(entries))) skip(failure);
     log.notice(`Reloaded ${file}: ${count(service.tokenCount, "token")}`);
   } catch (error) {
     if (!(error instanceof StartError || error instanceof DiskError)) throw error;

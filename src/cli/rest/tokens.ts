@@ -39,18 +39,26 @@ export function readTokens(file: string | undefined): readonly TokenEntry[] {
   return [{ token, isReadOnly: false }];
 }
 
-/** Throws a StartError or a DiskError. */
-export function readTokenFile(file: string): readonly TokenEntry[] {
+/**
+ * Throws a StartError or a DiskError.
+ * @param onInvalid receives the error of each invalid line, which is then skipped. Default: the error is thrown.
+ */
+export function readTokenFile(file: string, onInvalid?: (error: StartError) => void): readonly TokenEntry[] {
   const entries = new Map<string | undefined, TokenEntry>();
-  for (const [index, line] of fileLines(readByteText(file)).entries()) {
-    const entry = parseLine(line.replace(QUOTED_OR_COMMENT, "$1"), `${file}, line ${index + 1}`);
-    if (entry === undefined) continue;
-    const first = entries.get(entry.token);
-    if (first !== undefined)
+  const ambiguous = new Set<TokenEntry>();
+  for (const [index, line] of fileLines(readByteText(file)).entries())
+    try {
+      const entry = parseLine(line.replace(QUOTED_OR_COMMENT, "$1"), `${file}, line ${index + 1}`);
+      if (entry === undefined) continue;
+      const first = entries.getOrInsert(entry.token, entry);
+      if (first === entry) continue;
+      ambiguous.add(first);
       throw new StartError(`${entry.origin}: the token is already defined in ${first.origin}`);
-    entries.set(entry.token, entry);
-  }
-  return [...entries.values()];
+    } catch (error) {
+      if (onInvalid === undefined || !(error instanceof StartError)) throw error;
+      onInvalid(error);
+    }
+  return [...entries.values()].filter((entry) => !ambiguous.has(entry));
 }
 
 /** Returns undefined for an empty line. */

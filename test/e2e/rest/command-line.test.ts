@@ -81,7 +81,9 @@ test("a token file maps tokens to users, and SIGHUP revokes and adds tokens", as
   expect(await reader.get<number>("other")).toBe(1);
   expect(await reader.del("other").catch(String)).toContain("NOPERM");
 
-  await reload("short\n", `Keeping the previous tokens: ${file}, line 1: the token is too short`);
+  await reload(`short\n${ADMIN}\n${APP} user=app password="two words"\n${APP} read-only\n`, ": 1 token\n");
+  expect(child.output).toContain(`Skipped a token: ${file}, line 1: the token is too short`);
+  await Promise.all([untilRevoked(reader), untilRevoked(app)]);
   const stream = await fetch(`${variableOf(child, "URL")}/subscribe/news?_token=${ADMIN}`);
   expect(stream.status).toBe(200);
   const streamEnded = stream.text().catch(String);
@@ -103,7 +105,6 @@ test("serves HTTPS with a fixed, read-only token, and picks up a renewed certifi
   expect(others).toEqual({});
   const request = async (path: string, { pem }: TestCa): Promise<string> =>
     (await fetch(`${url}/${path}?_token=${ADMIN}`, { tls: { ca: pem.cert } })).text();
-  await child.waitForOutput("give the token a user with -@admin");
   expect(await request("set/key/value", oldCa)).toContain("NOPERM");
 
   const renewed = newCa.issue().files;
