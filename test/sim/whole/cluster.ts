@@ -48,6 +48,8 @@ export interface ClusterOptions {
   /** Replicas per master. Default: 0. */
   readonly replicas?: number;
   readonly directives?: Directives;
+  /** True to run the nodes with the product's defaults instead of the simulator's. */
+  readonly hasNoOptions?: boolean;
 }
 
 export class Cluster {
@@ -65,7 +67,7 @@ export class Cluster {
     const { masters = 3, replicas = 0, directives } = options;
     // The migration barrier keeps each replica in its shard.
     const defaults = { "cluster-node-timeout": NODE_TIMEOUT_MS, "cluster-migration-barrier": 99, save: "" };
-    const cluster = new Cluster(sim, { ...defaults, ...directives });
+    const cluster = new Cluster(sim, options.hasNoOptions === true ? {} : { ...defaults, ...directives });
     const startShard = (): Promise<Shard> =>
       Promise.all(Array.from({ length: 1 + replicas }, () => cluster.startServer()));
     cluster.shards.push(...(await Promise.all(Array.from({ length: masters }, startShard))));
