@@ -14,6 +14,7 @@ export const SELECTED: readonly string[] = [
   "sim/contract/vector-sets.test.ts",
   "sim/sentinel/",
   "sim/solo.test.ts",
+  "sim/whole/barrier/",
   "sim/whole/bucket/seeds.test.ts",
   "sim/whole/hosts/operations.test.ts",
   "sim/whole/scenarios/aof-recovery.test.ts",

@@ -124,6 +124,7 @@ export class Socket implements RawSocket<unknown> {
     const count = Math.max(0, Math.min(length, this.#route.bufferBytes - this.#bufferedBytes));
     this.#needsDrain ||= count < length;
     this.#bufferedBytes += count;
+    this.network.onSent(this, bytes.subarray(from, from + count));
     const split = count > 1 && random.chance(SPLIT_CHANCE) ? random.between(1, count - 1) : count;
     if (split > 0) this.#send(new Uint8Array(bytes.subarray(from, from + split)));
     if (split < count) this.#send(new Uint8Array(bytes.subarray(from + split, from + count)));
@@ -262,6 +263,8 @@ export class Network implements Transport {
   onBytes: (bytes: Uint8Array) => void = () => {};
   /** Called inside the sending process before each write to a socket. It may stall or kill that process. */
   beforeSend: (socket: Socket) => void = () => {};
+  /** Called inside the sending process with the bytes that a socket has accepted. */
+  onSent: (socket: Socket, bytes: Uint8Array) => void = () => {};
   /**
    * The current address of each machine that has moved. Change it only while the machine runs no process.
    * Routes and disks still refer to the machine by its first address.

@@ -75,6 +75,11 @@ export class Connection {
     return this.#socket?.peer.inputEndedAtMs ?? 0;
   }
 
+  /** True if all requests have reached the server's machine. */
+  get isDelivered(): boolean {
+    return this.#unsent.length === 0 && this.#socket?.hasBytesInTransit !== true;
+  }
+
   /** Sends one request. An error reply is a string that starts with "-". */
   async call(...args: readonly Argument[]): Promise<Plain> {
     return (await this.pipeline([args]))[0]!;
@@ -93,12 +98,19 @@ export class Connection {
   /** Sends requests in one write. Closes the connection if the replies take longer than `timeoutMs`. */
   pipeline(requests: readonly (readonly Argument[])[], timeoutMs = Infinity): Promise<Plain[]> {
     if (this.isClosed) return Promise.resolve(requests.map(() => NO_REPLY));
-    const replies = Promise.all(requests.map(() => new Promise<Plain>((done) => this.#waiting.push(done))));
-    this.#unsent = Buffer.concat([this.#unsent, ...requests.map(encodeRequest)]);
-    this.#flush();
+    const replies = Promise.all(this.send(requests));
     if (timeoutMs === Infinity) return replies;
     const timeout = this.sim.driver.startTimeout(() => this.close(), timeoutMs);
     return replies.finally(() => timeout.cancel());
+  }
+
+  /** Sends requests in one write, and returns a promise for each reply. */
+  send(requests: readonly (readonly Argument[])[]): Promise<Plain>[] {
+    if (this.isClosed) return requests.map(() => Promise.resolve(NO_REPLY));
+    const replies = requests.map(() => new Promise<Plain>((done) => this.#waiting.push(done)));
+    this.#unsent = Buffer.concat([this.#unsent, ...requests.map(encodeRequest)]);
+    this.#flush();
+    return replies;
   }
 
   #flush(): void {

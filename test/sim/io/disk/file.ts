@@ -57,6 +57,11 @@ export class File {
     return this.#settledCount + this.#unsynced.length;
   }
 
+  /** Number of changes that an fsync has covered. */
+  get syncedVersion(): number {
+    return this.#settledCount;
+  }
+
   write(from: number, data: Uint8Array): void {
     const write: Write = {
       kind: "write",
@@ -75,11 +80,12 @@ export class File {
     this.#unsynced.push({ kind: "truncate", size });
   }
 
-  /** Makes the changes before `version` durable. */
-  sync(version: number): void {
+  /** Makes the changes before `version` durable. Returns the data of the writes among them. */
+  sync(version: number): Uint8Array[] {
     const changes = this.#unsynced.splice(0, Math.max(0, version - this.#settledCount));
     this.#settledCount += changes.length;
     for (const change of changes) apply(change, this.#durable);
+    return changes.flatMap((change) => (change.kind === "write" ? [change.bytes] : []));
   }
 
   /**

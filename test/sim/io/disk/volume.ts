@@ -50,6 +50,8 @@ export class Volume {
    * If true, a power failure may leave zeros in place of the data that was appended to a file's last block.
    */
   canZeroTail = true;
+  /** Called with the data that each fsync of a file has made durable. */
+  onSynced: (writes: readonly Uint8Array[]) => void = () => {};
   readonly tree: Tree;
   readonly handles = new Set<Handle>();
   #killCount = 0;
@@ -172,7 +174,7 @@ export class Volume {
       if (this.failsFsync) {
         entry.errorCount++;
         if (this.dropsFailedWrites) entry.dropWrites(version);
-      } else entry.sync(version);
+      } else this.onSynced(entry.sync(version));
       if (handle.seenErrorCount === entry.errorCount) return null;
       handle.seenErrorCount = entry.errorCount;
       return systemError("EIO", syscall);

@@ -1,21 +1,25 @@
 // Runs consecutive seeds of the whole-node simulator and prints the failures and a summary.
 //
-//   bun run simulate [bucket] [count] [first seed]
+//   bun run simulate [bucket | barrier] [count] [first seed]
 //
 // With a count of 1, it also prints the whole log. Without a first seed, it picks a fresh one.
 import { chooseEngine } from "../../../../src/engine/binary.ts";
 import { pickSeed } from "../../../support/random.ts";
 import { Simulation } from "../../io/simulation.ts";
+import { runBarrierChecks } from "../barrier/run.ts";
 import { runWithBucket } from "../bucket/run.ts";
 import { type Counts, runChaos } from "./run.ts";
 
-const hasBucket = process.argv[2] === "bucket";
-const run = hasBucket ? runWithBucket : runChaos;
-const args = process.argv.slice(hasBucket ? 3 : 2);
+const RUNS = new Map([
+  ["bucket", runWithBucket],
+  ["barrier", runBarrierChecks],
+]);
+const run = RUNS.get(process.argv[2] ?? "") ?? runChaos;
+const args = process.argv.slice(run === runChaos ? 2 : 3);
 const [count = 100, first = pickSeed()] = args.map(Number);
 if (args.length > 2 || !args.every((arg) => /^\d+$/.test(arg)) || count === 0) {
   console.error(
-    "usage: bun run simulate [bucket] [COUNT] [FIRST_SEED]\n       bun run simulate exhaustive [options]",
+    "usage: bun run simulate [bucket | barrier] [COUNT] [FIRST_SEED]\n       bun run simulate exhaustive [options]",
   );
   process.exit(2);
 }
