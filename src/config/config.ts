@@ -158,7 +158,6 @@ export class Config implements Configuration {
     }
     if (sentinelLines === undefined) return;
     this.#setModeDefault("port", String(SENTINEL_PORT));
-    this.#setModeDefault("protected-mode", "no");
     this.#setModeDefault("save", "");
     this.#setModeDefault("appendonly", "no");
   }

@@ -4,6 +4,7 @@ import { Args } from "../engine/args.ts";
 import { isTetheredChild } from "../io/children.ts";
 import { after, steadyMs, waitAtMost } from "../io/clock.ts";
 import { randomHex } from "../io/random.ts";
+import { isLocal } from "../io/serving/addresses.ts";
 import { listenOnAll, listenOnPath } from "../io/serving/listen.ts";
 import type { Log } from "../io/serving/log.ts";
 import { type Connection, type Listener, openSockets } from "../io/sockets.ts";
@@ -34,6 +35,11 @@ import { errorBytes, ReplyCollector } from "./upstream/reply-collector.ts";
 import { ScriptCache } from "./upstream/script-cache.ts";
 import type { ShardSet } from "./upstream/shard-set.ts";
 import type { StatsTree } from "./upstream/stats-tree.ts";
+
+/** The shards see only the proxy's address, so their own protected mode cannot refuse a remote client. */
+const PROTECTED_MODE = new ReplyError(
+  "DENIED the proxy accepts only local clients, because its pool has no password: set 'users', 'acl_file' or 'redis_auth', or 'protected_mode: false' on a trusted network",
+);
 
 /** How long startup waits for a COMMAND reply. Parsing it later would stall clients for about 50 ms. */
 const COMMAND_DISCOVERY_WAIT_MS = 500;
@@ -271,8 +277,8 @@ export class Pool implements SessionPool {
   }
 
   #accept(connection: Connection): ProxyClient | undefined {
-    if (this.#isFull) {
-      connection.send(errorBytes(TOO_MANY_CLIENTS));
+    if (this.#isFull || (this.settings.isProtected && !isLocal(connection))) {
+      connection.send(errorBytes(this.#isFull ? TOO_MANY_CLIENTS : PROTECTED_MODE));
       return undefined;
     }
     if (this.settings.keepsAlive) connection.keepAlive(KEEP_ALIVE_S);

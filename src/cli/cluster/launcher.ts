@@ -85,7 +85,8 @@ export class Launcher {
     const flags = [
       ...this.#flags(tls?.directives ?? [], port),
       ...directives.filter((flag) => nameOfFlag(flag) === "sentinel-signed-hellos"),
-      ...flagsOf({ bind: host, "bind-source-addr": host, dir }),
+      // The sentinels reach each other at the servers' address, which need not be a loopback address.
+      ...flagsOf({ bind: host, "bind-source-addr": host, "protected-mode": "no", dir }),
     ];
     const args = (): string[] => ["sentinel", file, ...this.#hideSecrets(flags, dir)];
     return this.#member(port, dir, args, () => ({ name: DEFAULT_USER, password: "" }));

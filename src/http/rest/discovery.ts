@@ -85,6 +85,7 @@ export function poolSettings(backend: RestBackend, isCluster: boolean, limits: L
     failureLimit: 1,
     retryAfterMs: 0,
     fansOut: true,
+    isProtected: false,
     refusesPartial: backend.refusesPartial ?? true,
     compatVersion: "7.0",
     listenerTls: undefined,

@@ -14,6 +14,7 @@ export const DEFAULTS = {
   redis_user: "",
   redis_auth: "",
   acl_file: "",
+  protected_mode: true,
   redis_db: 0,
   timeout: 0,
   preconnect: false,

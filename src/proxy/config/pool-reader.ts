@@ -7,7 +7,7 @@ import { DISTRIBUTIONS, MAX_TOTAL_WEIGHT } from "../routing/distribution.ts";
 import { HASH_NAMES } from "../routing/hashes.ts";
 import type { PoolFields } from "./pool-fields.ts";
 import type { ListenSettings, PoolSettings, ShardSettings } from "./pool-settings.ts";
-import { readTls } from "./tls.ts";
+import { controlsAccess, readTls } from "./tls.ts";
 
 /** Ketama omits this port from a server's name. */
 const MEMCACHED_PORT = 11_211;
@@ -43,6 +43,7 @@ export class PoolReader {
       if (fields.has(name) && !fields.has(needed)) fields.refuse(name, `'${name}' requires '${needed}'`);
     if (fields.has("redis_user") && fields.text("redis_auth") === "")
       fields.refuse("redis_user", "'redis_user' requires 'redis_auth'");
+    const tls = readTls(fields);
     return {
       name: fields.name,
       listen: this.#listen(),
@@ -60,6 +61,7 @@ export class PoolReader {
       user: fields.credential("redis_user"),
       password: fields.credential("redis_auth"),
       users: readUsers(fields),
+      isProtected: fields.flag("protected_mode") && !controlsAccess(fields, tls.listenerTls),
       database: fields.number("redis_db"),
       statsPort: fields.number("stats_port"),
       workerCount: this.#workers(),
@@ -76,7 +78,7 @@ export class PoolReader {
       fansOut: fields.flag("fan_out"),
       refusesPartial: fields.flag("refuse_partial"),
       compatVersion: fields.oneOf("compat_version", ["7.0", "8"]),
-      ...readTls(fields),
+      ...tls,
     };
   }
 

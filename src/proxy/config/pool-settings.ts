@@ -38,6 +38,8 @@ export interface PoolSettings extends PoolTls {
   readonly password: string | Uint8Array;
   /** The users that clients authenticate as. */
   readonly users: UserDefinitions;
+  /** Refuse the clients of other machines, because nothing in the pool's settings controls access. */
+  readonly isProtected: boolean;
   readonly database: number;
   /** Processes that share the port. */
   readonly workerCount: number;

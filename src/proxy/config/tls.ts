@@ -34,15 +34,17 @@ export function readTls(fields: PoolFields): PoolTls {
   const listenerTls = readListenerTls(fields);
   const shardTls = readOutboundTls(fields, "redis_tls");
   const sentinelTls = readOutboundTls(fields, "sentinel_tls");
-  const controlsAccess =
-    fields.hasOwnUsers || fields.text("redis_auth") !== "" || listenerTls?.clientAuth === "yes";
-  if (shardTls?.settings.certFile !== undefined && !controlsAccess)
+  if (shardTls?.settings.certFile !== undefined && !controlsAccess(fields, listenerTls))
     fields.refuse(
       "redis_tls_cert_file",
       "'redis_tls_cert_file' would give unauthenticated clients access to the shards: set 'users', 'acl_file' or 'redis_auth', or require client certificates",
     );
   return { listenerTls, shardTls, sentinelTls: fields.has("sentinel_tls") ? sentinelTls : shardTls };
 }
+
+/** Returns true if the pool defines its users, or if a client needs a password or a certificate. */
+export const controlsAccess = (fields: PoolFields, listenerTls: ListenerTls | undefined): boolean =>
+  fields.hasOwnUsers || fields.text("redis_auth") !== "" || listenerTls?.clientAuth === "yes";
 
 function readListenerTls(fields: PoolFields): ListenerTls | undefined {
   if (!fields.flag("tls")) return refuseUnused(fields, "tls");

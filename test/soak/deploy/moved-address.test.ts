@@ -79,7 +79,7 @@ async function startSentinel(
     `client-reconfig-script mymaster ${ROOT}docs/operators/sentinel/${script}`,
   ];
   writeFileSync(file, lines.map((line) => `sentinel ${line}\n`).join(""));
-  const child = start(host, ["sentinel", file, "--port", "26379"], env);
+  const child = start(host, ["sentinel", file, "--port", "26379", "--protected-mode", "no"], env);
   // A sentinel discovers the replica and the other sentinels in any order.
   await child.waitForOutput("+slave");
   await child.waitForOutput(/\+sentinel[^]*\+sentinel/);

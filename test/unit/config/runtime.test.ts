@@ -169,10 +169,16 @@ describe("CONFIG REWRITE", () => {
     expect([...again.get(["*"])]).toEqual([...config.get(["*"])]);
   });
 
+  test("a sentinel listens on all interfaces in protected mode, and its rewritten file keeps that", () => {
+    const sentinel = new Config("x", []);
+    expect([sentinel.text("bind"), sentinel.flag("protected-mode")]).toEqual(["* -::*", true]);
+    expect(rewriteConfiguration("", sentinel)).not.toContain("protected-mode no");
+  });
+
   test("a sentinel, or a node started as redis-server, also writes values that equal slotmesh's usual default", () => {
     const sentinel = new Config("x", []);
-    sentinel.load("protected-mode", ["yes"]);
-    expect(rewriteConfiguration("", sentinel)).toContain("protected-mode yes\n");
+    sentinel.load("port", ["6379"]);
+    expect(rewriteConfiguration("", sentinel)).toContain("port 6379\n");
     const server = new Config("x", undefined, "./redis-server");
     expect(rewriteConfiguration("", server)).toContain("cluster-enabled no\n");
     server.load("cluster-enabled", ["yes"]);
