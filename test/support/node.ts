@@ -10,8 +10,11 @@ import { type Argument, encodeRequest, ReplyReader } from "./resp.ts";
 import { tempDir } from "./temp.ts";
 import { checkReply } from "./unexpected.ts";
 
-/** A script that passes the threshold replies later, which a synchronous test would miss on a slow machine. */
-const DEFAULTS = { "cluster-enabled": "no", "busy-reply-threshold": "3600000" };
+/**
+ * A bare node opens no AOF by itself. A script that passes the threshold replies later, which a synchronous test would
+ * miss on a slow machine.
+ */
+const DEFAULTS = { appendonly: "no", "cluster-enabled": "no", "busy-reply-threshold": "3600000" };
 
 /**
  * Creates a "bare" node, which does not listen on a port or run background tasks.

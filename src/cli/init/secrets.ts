@@ -4,8 +4,6 @@ import { configuredPeerLogin, isAccepted } from "../../admin/users/login.ts";
 import { OperatorError } from "../../client/errors.ts";
 import { commandTable } from "../../commands/families.ts";
 import type { Config } from "../../config/config.ts";
-import { throwConfigError } from "../../config/lines.ts";
-import type { LineListener } from "../../config/parse.ts";
 import { configure } from "../../config/start.ts";
 import { configuredUsers } from "../../config/users.ts";
 import { escapePattern } from "../../io/glob.ts";
@@ -41,8 +39,6 @@ export function createSecrets(directory: InitDirectory, usesNames: boolean): voi
       "cluster-pinned-databases yes",
       "# The nodes report Redis 8. Some client libraries turn features off for a server below 7.4.",
       "compat-version 8",
-      "# With timestamps, slotmesh restore --until can go back to any second since the last AOF rewrite.",
-      "aof-timestamp-enabled yes",
       ...(usesNames ? [REDIRECT_TO_NAMES] : []),
       "",
     ].join("\n"),
@@ -66,27 +62,16 @@ export const keepPassword = (directory: InitDirectory, user: string): string =>
 export const userLine = (user: string, password: string, rules: string): string =>
   `user ${user} on #${digest("sha256", password)} ${rules}`;
 
-export function readSharedConfig(directory: InitDirectory, listener?: LineListener): Config {
+export function readSharedConfig(directory: InitDirectory): Config {
   directory.require("shared.conf");
-  return configure(
-    [escapePattern(fromUnicode(directory.pathOf("shared.conf"))), "--tls-port 7000"],
-    undefined,
-    "server",
-    listener,
-  );
+  return configure([escapePattern(fromUnicode(directory.pathOf("shared.conf"))), "--tls-port 7000"]);
 }
 
 export function readGuarantees(directory: InitDirectory): string[] {
-  const given = new Set<string | undefined>();
-  const config = readSharedConfig(directory, {
-    refuse: throwConfigError,
-    onApplied: (_, name) => void given.add(name),
-  });
-  // A host turns the AOF on, unless its file has the directive.
-  return guaranteeLines(
-    (name) => [name === "appendonly" && !given.has(name) ? "yes" : config.text(name)],
-    true,
-  );
+  const config = readSharedConfig(directory);
+  // A host has an AOF even with `save ""`.
+  if (!config.loaded.has("appendonly")) config.record("appendonly", ["yes"]);
+  return guaranteeLines((name) => [config.text(name)], true);
 }
 
 export const pinsDatabases = (directory: InitDirectory): boolean =>

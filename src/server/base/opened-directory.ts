@@ -29,14 +29,17 @@ export function adoptOpenedDirectory(config: Config, dir: string): boolean {
   return true;
 }
 
-/** Takes the lock for a node that `openServer` did not start. Rejects with a StartError. */
-export async function lockOpenedDirectory(dir: string): Promise<OwnedLock> {
-  const lock = await lockDirectory(lockFolderOf(dir), "server").catch((error: unknown) => {
+/**
+ * Takes the lock in `folder` for a node that `openServer` did not start. Rejects with a StartError.
+ * @param path the directory or file that the lock protects
+ */
+export async function lockOrRefuse(folder: string, path: string): Promise<OwnedLock> {
+  const lock = await lockDirectory(folder, "server").catch((error: unknown) => {
     throw new StartError(`cannot use ${pathAndReasonOf(error)}`);
   });
   if (lock.kind === "owned") return lock;
   lock.stopWatching();
-  throw directoryInUse(dir, lock);
+  throw directoryInUse(path, lock);
 }
 
 export function directoryInUse(dir: string, { purpose, processId, isInOtherNetwork }: TakenLock): StartError {

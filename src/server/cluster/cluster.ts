@@ -20,7 +20,6 @@ import { absolute, DiskError } from "../../io/disk.ts";
 import { resolveInBackground } from "../../io/dns.ts";
 import { contained } from "../../io/fault-domain.ts";
 import { PathLock } from "../../io/files/path-lock.ts";
-import { runtimeName } from "../../io/runtime.ts";
 import { lockFile, type FileLock } from "../../io/lock.ts";
 import { findMemoryHost, LOOPBACK } from "../../io/intercept/routes.ts";
 import { machineAddresses } from "../../io/process.ts";
@@ -83,6 +82,8 @@ export class Cluster implements ClusterApi, NeededFiles {
   readonly wasRecovered = new Emitter();
   readonly #machine: ClusterMachine;
   readonly bus: ClusterBus;
+  /** The path of nodes.conf, if the system cannot lock it. */
+  readonly unprotectedPaths: readonly string[];
   readonly #busPort: BusPort;
   readonly #lock: PathLock | undefined;
   readonly #file: NodesFile;
@@ -107,10 +108,7 @@ export class Cluster implements ClusterApi, NeededFiles {
     this.#lock = lock && new PathLock(`${this.#path}.lock`, lock);
     this.#file = new NodesFile(this.#path, isDurable);
     this.#busPortNumber = config.busPort;
-    if (lock?.isExclusive === false)
-      parts.log.warn(
-        `${runtimeName} cannot lock ${this.#path} on this system: make sure that no other node uses the file`,
-      );
+    this.unprotectedPaths = lock?.isExclusive === false ? [this.#path] : [];
     const keyspace: KeyspaceView = {
       countKeysInSlot: (slot) => keys.pinned.countInSlot(slot),
       isEmpty: () => (keys.pinned.isOn ? keys.pinned.countInStage(0) : keys.databases.size(0)) === 0,

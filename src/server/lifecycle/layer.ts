@@ -1,6 +1,7 @@
 // Builds the lifecycle layer: starting and stopping the node, and all work whose order spans several layers.
 import type { BaseLayer } from "../base/layer.ts";
-import { lockOpenedDirectory } from "../base/opened-directory.ts";
+import type { OwnedLock } from "../../io/directory-lock.ts";
+import { lockFolderOf, lockOrRefuse } from "../base/opened-directory.ts";
 import type { ConnectionsLayer } from "../connections/layer.ts";
 import { lazyFree } from "../writes/idle-memory.ts";
 import type { WritesLayer } from "../writes/layer.ts";
@@ -101,6 +102,21 @@ export function createLifecycle(
       { admin, aof, cluster, config, frame, persistence, replication, slotDeletions, stats },
       budgetUs,
     );
+  const releases: (() => void)[] = [];
+  const keepLock = ({ release }: OwnedLock): void => {
+    releases.push(release);
+    status.domain.own({ abort: release });
+  };
+  const lockWithoutFlock = async (paths: readonly string[]): Promise<void> => {
+    for (const path of paths) keepLock(await lockOrRefuse(`${path}.owner`, path));
+  };
+  const lockFiles = (): Promise<void> | undefined => {
+    const paths = [...(cluster?.unprotectedPaths ?? []), ...persistence.lockFiles()];
+    // A directory of `openServer` has such a lock already.
+    return paths.length === 0 || lower.base.isOpenedDirectory || status.directoryLock !== undefined
+      ? undefined
+      : lockWithoutFlock(paths);
+  };
   const startup: StartupParts = {
     aof,
     clients,
@@ -109,6 +125,7 @@ export function createLifecycle(
     config,
     cron,
     loadStep,
+    lockFiles,
     metrics,
     ports,
     replication,
@@ -117,11 +134,8 @@ export function createLifecycle(
     status,
     tlsPorts,
   };
-  let releaseDirectory: (() => void) | undefined;
   const lockDirectory = async (): Promise<void> => {
-    const { release } = await lockOpenedDirectory(lower.base.directory);
-    releaseDirectory = release;
-    status.domain.own({ abort: release });
+    keepLock(await lockOrRefuse(lockFolderOf(lower.base.directory), lower.base.directory));
     if (clients.users.default.rules.isPasswordless)
       log.warn(
         "This server has no password, although openServer protected its data with one: set requirepass",
@@ -129,7 +143,7 @@ export function createLifecycle(
   };
   const stop = (): void => {
     stopAll(lower, metrics, shutdown);
-    releaseDirectory?.();
+    for (const release of releases) release();
   };
   return {
     shutdown,
@@ -215,6 +229,7 @@ function stopAll(lower: LowerLayers, metrics: MetricsPort, shutdown: Shutdown): 
   // A replica applies its master's stream until it stops, so its position is not final any earlier.
   const position = isCleanShutdown ? replication.position.forAof() : undefined;
   replication.stop();
+  persistence.dumpRecord.update();
   aof.stop(position);
   aof.bucket?.stop();
   clients.closeAll();

@@ -41,6 +41,7 @@ export function recoverStep(parts: RecoveryParts, budgetUs?: number): boolean {
     parts.admin.resetStatistics();
     parts.stats.totals.replayErrors = replayErrors;
   }
+  persistence.dumpRecord.onLoaded(persistence.hasLoadedAof);
   if (hasList) replication.position.continueFrom({ replId: NO_ID, offset: ackState!.offset }, isMaster);
   else if (cluster !== undefined && isMaster)
     replication.position.continueFrom(persistence.annotatedPosition, true);

@@ -8,6 +8,8 @@ import type { DataDirectory } from "./data-directory.ts";
 export class DataFileLock {
   #lock: PathLock | undefined;
   #path = "";
+  /** The locked file, if the system cannot lock it. */
+  unprotectedPath: string | undefined;
   readonly #inUse: string;
 
   constructor(
@@ -26,6 +28,7 @@ export class DataFileLock {
     this.release();
     this.#lock = new PathLock(`${path}.lock`, lock);
     this.#path = path;
+    this.unprotectedPath = lock.isExclusive ? undefined : path;
   }
 
   findChange(): string | undefined {

@@ -31,7 +31,7 @@ export class DataFileName {
   constructor(
     private readonly parts: DataFileParts,
     private readonly directive: "dbfilename" | "appendfilename",
-    private readonly hasData: (name: string) => boolean,
+    readonly hasData: (name: string) => boolean,
   ) {}
 
   /**

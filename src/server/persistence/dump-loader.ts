@@ -166,15 +166,19 @@ export function openDump(path: string, parts: KeyspaceParts, options: LoadOption
 /** Large enough for the RDB's aux fields. */
 const HEAD_BYTES = 4096;
 
-/** Returns the fingerprint of the AOF that this RDB file supersedes, if it is present and readable. */
-export function readAofFingerprint(path: string): string | undefined {
-  let fingerprint: string | undefined;
+interface RdbHeader {
+  /** NaN if the file is unreadable or has no creation time. */
+  readonly createdSeconds: number;
+  /** The fingerprint of the AOF that this file supersedes. */
+  readonly newerThan: string | undefined;
+}
+
+export function readRdbHeader(path: string): RdbHeader {
+  const fields = new Map<string, string>();
   const stop = (): never => {
     throw new RdbError("end of the RDB header");
   };
-  const aux = (name: string, value: string): void => {
-    if (name === NEWER_THAN) fingerprint = value;
-  };
+  const aux = (name: string, value: string): void => void fields.set(name, value);
   try {
     const file = new InputFile(path);
     try {
@@ -193,5 +197,5 @@ export function readAofFingerprint(path: string): string | undefined {
   } catch (error) {
     if (!(error instanceof DiskError || error instanceof RdbError)) throw error;
   }
-  return fingerprint;
+  return { createdSeconds: Number(fields.get("ctime")), newerThan: fields.get(NEWER_THAN) };
 }

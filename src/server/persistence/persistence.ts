@@ -4,7 +4,7 @@ import type { StreamPosition } from "../../log/aof-position.ts";
 import type { Persistence } from "../../commands/administration.ts";
 import { LOOKUP_PEEK } from "../../engine/keys.ts";
 import { monotonicMs, nowMs } from "../../io/clock.ts";
-import { absolute, DiskError, exists, removeLarge } from "../../io/disk.ts";
+import { absolute, DiskError, exists, problemOf, removeLarge } from "../../io/disk.ts";
 import { changeAt } from "../../io/files/tracked-file.ts";
 import { keyText, RdbError } from "../../rdb/errors.ts";
 import type { RdbKey } from "../../rdb/sink.ts";
@@ -20,8 +20,9 @@ import type { DataDirectory } from "./data-directory.ts";
 import type { NodeAof } from "./aof/aof.ts";
 import { AofLoad } from "./aof/aof-loader.ts";
 import { DataFileName } from "./data-file-name.ts";
-import { type LoadOptions, readAofFingerprint, openDump, verifiesRdb } from "./dump-loader.ts";
+import { type LoadOptions, openDump, verifiesRdb } from "./dump-loader.ts";
 import { DataFileLock } from "./data-file-lock.ts";
+import { DumpRecord } from "./dump-record.ts";
 import type { NeededFiles } from "./file-check.ts";
 import { cannotLoad } from "./load-errors.ts";
 import type { DataLoad, Loaded, LoadProgress } from "./stepped-load.ts";
@@ -57,6 +58,7 @@ export class NodePersistence implements Persistence, NeededFiles {
   /** The replication position that the annotations of the loaded AOF give. */
   annotatedPosition: StreamPosition | undefined;
   annotatedAckState: AckState | undefined;
+  hasLoadedAof = false;
   #loaded: Loaded = { keys: 0, expired: 0 };
   #load: DataLoad | undefined;
   #failedAtMs = -Infinity;
@@ -72,6 +74,7 @@ export class NodePersistence implements Persistence, NeededFiles {
 
   readonly #fileLock: DataFileLock;
   readonly #name: DataFileName;
+  readonly dumpRecord: DumpRecord;
   /** Upward link. Returns the replication history that an RDB file records. */
   currentHistory!: () => RdbOrigin["replication"];
 
@@ -79,6 +82,8 @@ export class NodePersistence implements Persistence, NeededFiles {
     const { dataDirectory } = parts;
     this.#fileLock = new DataFileLock(dataDirectory, "dbfilename");
     this.#name = new DataFileName(parts, "dbfilename", (name) => exists(absolute(name, this.directory)));
+    this.dumpRecord = new DumpRecord(parts);
+    problemOf(() => this.#separateAof()); // the load reports an unusable directory
     dataDirectory.changed.on(() => {
       // Another node may use the old file now.
       if (this.#running === undefined && this.#fullSyncSave === undefined) this.#fileLock.release();
@@ -221,7 +226,7 @@ export class NodePersistence implements Persistence, NeededFiles {
         if (problem === SNAPSHOT_ABORTED) this.#isFullSyncSaveDue = true;
         else if (problem !== undefined) fail(problem);
         else this.parts.changes.sinceSave -= file.changes;
-        if (problem === undefined) this.#savedPath = this.path;
+        if (problem === undefined) this.#onWritten();
       });
     } catch (error) {
       fail(error);
@@ -285,6 +290,7 @@ export class NodePersistence implements Persistence, NeededFiles {
   /** Starts a save that is due. */
   tick(): void {
     const { config, changes, conditions } = this.parts;
+    this.dumpRecord.update();
     if (!this.#canStartSave) return;
     if (this.#isFullSyncSaveDue) this.#saveFullSync();
     if (this.#isRetryDelayed) return;
@@ -313,12 +319,12 @@ export class NodePersistence implements Persistence, NeededFiles {
    */
   beginLoading(isMaster: boolean, onHistory: (history: NonNullable<RdbOrigin["replication"]>) => void): void {
     const { aof, config, snapshotFile } = this.parts;
-    this.#name.resolve(this.hasSavePoints);
-    aof.files.fileName.resolve(false);
-    if (this.hasSavePoints && this.path !== "") this.#lockAtStartup();
+    this.lockFiles();
+    const hasAof = config.flag("appendonly");
+    if (!hasAof) this.dumpRecord.requireCurrentDump();
     // If no AOF exists yet, the RDB file supplies its first dataset.
     this.#load =
-      (config.flag("appendonly") ? aof.openLoad(readAofFingerprint(this.path)) : undefined) ??
+      (hasAof ? aof.openLoad(() => this.dumpRecord.supersedesAof(this.#isAofImplied)) : undefined) ??
       openDump(this.path, snapshotFile.keyspace, { ...this.#loadOptions(isMaster), onHistory });
   }
 
@@ -328,12 +334,46 @@ export class NodePersistence implements Persistence, NeededFiles {
     this.#fileLock.acquire(this.path);
   }
 
-  #lockAtStartup(): void {
+  /** Chooses and locks the files at startup. Returns the paths for which the system has no lock. Throws StartError. */
+  lockFiles(): string[] {
+    const { aof, config } = this.parts;
+    this.#name.resolve(this.hasSavePoints);
+    aof.files.fileName.resolve(false);
     try {
-      this.#fileLock.acquireForReading(this.path);
+      if (this.hasSavePoints && this.path !== "") this.#fileLock.acquireForReading(this.path);
+      const locks = config.flag("appendonly") ? [this.#fileLock, aof.files.lock()] : [this.#fileLock];
+      return locks.flatMap(({ unprotectedPath }) => unprotectedPath ?? []);
     } catch (error) {
-      throw error instanceof DiskError ? new StartError(`cannot use ${this.path}: ${error.reason}`) : error;
+      throw error instanceof DiskError ? new StartError(`cannot use ${error.path}: ${error.reason}`) : error;
     }
+  }
+
+  get #isAofImplied(): boolean {
+    const { config } = this.parts;
+    return (
+      !config.loaded.has("appendonly") && !config.hasBucket && config.shared?.usesEntry("appendonly") !== true
+    );
+  }
+
+  /** Standalone servers can share a directory by setting only `dbfilename`, so the AOF's default name follows it. */
+  #separateAof(): void {
+    const { aof, config, dataDirectory } = this.parts;
+    const hasOwnDump = this.path !== "" && !config.isDefault("dbfilename");
+    if (
+      !hasOwnDump ||
+      !dataDirectory.isDurable ||
+      config.mode !== "standalone" ||
+      config.loaded.has("appendfilename")
+    )
+      return;
+    const { hasData } = aof.files.fileName;
+    const derived = `appendonly-${config
+      .path("dbfilename")
+      .replace(/\.rdb$/, "")
+      .replaceAll(/\s/g, "_")}.aof`;
+    const hasDefaultAof = hasData(config.path("appendfilename")) && !this.dumpRecord.isForOtherDump;
+    if (hasData(derived) || (this.#isAofImplied && !hasDefaultAof))
+      config.recordPath("appendfilename", derived);
   }
 
   /** Runs one step and returns true when loading is complete. Throws StartError. */
@@ -344,6 +384,7 @@ export class NodePersistence implements Persistence, NeededFiles {
     this.#loaded = load.loaded;
     this.#load = undefined;
     if (load instanceof AofLoad) {
+      this.hasLoadedAof = true;
       this.annotatedPosition = load.position;
       this.annotatedAckState = load.ackState;
       return true;
@@ -425,13 +466,15 @@ export class NodePersistence implements Persistence, NeededFiles {
     if (this.path === "") throw new DiskError(this.path, "dbfilename is empty");
     this.#lockFile();
     this.#abandonFullSyncSave();
-    return new SnapshotFile(this.parts.snapshotFile, this.path, {
+    const file = new SnapshotFile(this.parts.snapshotFile, this.path, {
       isAofBase: false,
       keepsExisting,
       history: this.currentHistory,
       newerThan: this.parts.aof.staleFingerprint,
       syncsIncrementally: this.parts.config.flag("rdb-save-incremental-fsync"),
     });
+    this.dumpRecord.onSaving(file.startedAtMs);
+    return file;
   }
 
   #onSaveEnded(running: SnapshotFile, problem: unknown, isFinal: boolean): void {
@@ -453,8 +496,13 @@ export class NodePersistence implements Persistence, NeededFiles {
     this.#succeeded();
   }
 
-  #succeeded(): void {
+  #onWritten(): void {
     this.#savedPath = this.path;
+    this.dumpRecord.onSaved();
+  }
+
+  #succeeded(): void {
+    this.#onWritten();
     this.savedAtMs = nowMs();
     this.savedAtClockMs = monotonicMs();
     this.#clearFailure();

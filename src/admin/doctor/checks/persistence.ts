@@ -10,7 +10,7 @@ const STATUS_FIELDS = [
   ["cluster_config_last_write_status", "save nodes.conf", "The node retries by itself."],
 ] as const;
 
-/** CONFIG SET first writes the current data to the AOF. A restart with `appendonly yes` would load nothing. */
+/** CONFIG SET first writes the current data to the AOF. A restart would lose the writes since the last snapshot. */
 const ENABLE_AOF = {
   cluster: "Run: slotmesh config set appendonly yes",
   standalone: "Run CONFIG SET appendonly yes, then CONFIG REWRITE.",

@@ -90,14 +90,20 @@ export class AofFiles {
   loadManifest(): void {
     if (this.#manifestDirectory === this.directory) return;
     this.#isLegacy = false;
-    this.fileName.resolve(true);
-    this.#fileLock.acquireForReading(this.#legacyPath);
+    this.lock();
     this.#manifest = this.#read();
     this.#manifestDirectory = this.directory;
   }
 
+  /** Reserves the files for this node, which may change `name`. Throws DiskError if another node uses them. */
+  lock(): DataFileLock {
+    this.fileName.resolve(true);
+    this.#fileLock.acquireForReading(this.#legacyPath);
+    return this.#fileLock;
+  }
+
   #read(): AofManifest {
-    const path = this.#manifestPath;
+    const path = this.manifestPath;
     try {
       refuseSpecialFile(path); // reading a pipe would block
       return exists(path) ? parseManifest(readByteText(path)) : NO_FILES;
@@ -111,9 +117,18 @@ export class AofFiles {
    * are readable.
    */
   get fingerprint(): string | undefined {
+    return this.#describeEnd(() => String(Math.floor(changedAtMs(this.manifestPath))));
+  }
+
+  /** Like `fingerprint`, but equal for copies. */
+  get end(): string | undefined {
+    return this.#describeEnd(({ name }) => name);
+  }
+
+  #describeEnd(label: (last: AofPart) => string): string | undefined {
     try {
       const last = partsOf(this.#read()).at(-1);
-      return last && `${Math.floor(changedAtMs(this.#manifestPath))}-${sizeOf(this.pathOf(last))}`;
+      return last && `${label(last)}-${sizeOf(this.pathOf(last))}`;
     } catch (error) {
       if (error instanceof DiskError) return undefined;
       throw error;
@@ -126,11 +141,11 @@ export class AofFiles {
     try {
       this.loadManifest();
       this.#findLegacyFile();
-      if (!this.#isLegacy && !exists(this.#manifestPath)) this.#rejectOrphanedFiles();
+      if (!this.#isLegacy && !exists(this.manifestPath)) this.#rejectOrphanedFiles();
       for (const part of this.#manifest.increments) recoverFromJournal(this.pathOf(part));
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
-      const isManifest = error.path === this.#manifestPath;
+      const isManifest = error.path === this.manifestPath;
       const headline = isManifest ? "FATAL AOF MANIFEST FILE ERROR in" : "Can't open the append-only file";
       throw cannotLoad(error.path, error.message, headline);
     }
@@ -145,7 +160,7 @@ export class AofFiles {
     this.#makeDirectory();
     this.loadManifest();
     this.#fileLock.acquireForReading(this.#legacyPath); // another node may own the directory by now
-    if (exists(this.#manifestPath)) return;
+    if (exists(this.manifestPath)) return;
     if (!isOn && !this.isLost) {
       this.#rejectOrphanedFiles();
       this.#manifest = withoutFiles(this.#manifest);
@@ -155,7 +170,7 @@ export class AofFiles {
 
   /** Throws DiskError; `manifest` is unchanged then. */
   save(manifest: AofManifest): void {
-    const path = this.#manifestPath;
+    const path = this.manifestPath;
     try {
       replaceFile(path, bytesOf(formatManifest(manifest)), this.isDurable);
     } finally {
@@ -183,6 +198,13 @@ export class AofFiles {
         problemOf(() => remove(absolute(file, this.directory)));
   }
 
+  /** A killed process may have left the directory or the manifest under a name that a power failure would take back. */
+  syncNames(): void {
+    if (!this.isDurable || !exists(this.directory)) return;
+    for (const path of [this.directory, this.manifestPath])
+      attempt(path, () => syncDirectory(path, () => {}));
+  }
+
   get hasDirectoryChanged(): boolean {
     return this.#manifestDirectory !== undefined && this.#manifestDirectory !== this.directory;
   }
@@ -191,7 +213,7 @@ export class AofFiles {
   trackAll(increment: AppendFile): void {
     this.isLost = false;
     this.#tracked.clear();
-    for (const path of [this.#manifestPath, ...partsOf(this.#manifest).map((part) => this.pathOf(part))])
+    for (const path of [this.manifestPath, ...partsOf(this.#manifest).map((part) => this.pathOf(part))])
       this.#tracked.set(path, path === increment.path ? increment : new ClosedFile(path));
   }
 
@@ -228,6 +250,13 @@ export class AofFiles {
     }
   }
 
+  /** Call only while the AOF is off. */
+  isUsedByOtherNode(): boolean {
+    const problem = problemOf(() => this.lock());
+    this.release();
+    return problem !== undefined;
+  }
+
   /** Lets another node use the files. */
   release(): void {
     this.isLost = false;
@@ -245,7 +274,7 @@ export class AofFiles {
     return absolute(toUnicode(this.name), this.parts.dataDirectory.path);
   }
 
-  get #manifestPath(): string {
+  get manifestPath(): string {
     return this.pathOf({ name: `${this.name}.manifest` });
   }
 
@@ -258,7 +287,7 @@ export class AofFiles {
         sizeOf(absolute(file, this.directory)) > 0,
     );
     if (found !== undefined)
-      throw new DiskError(this.#manifestPath, `the manifest is missing, but ${found} contains data`);
+      throw new DiskError(this.manifestPath, `the manifest is missing, but ${found} contains data`);
   }
 
   #makeDirectory(): void {

@@ -43,6 +43,9 @@ const FILE_CHECK_INTERVAL_MS = 1;
 /** A base for more memory than this takes over a second to write. */
 const LARGE_DATASET_BYTES = 256 << 20;
 
+const NO_AOF_HINT =
+  'Set dir to a writable directory with free space, or run without data files: save "" and appendonly no';
+
 interface AofParts {
   readonly config: Config;
   readonly log: Log;
@@ -215,11 +218,11 @@ export class NodeAof implements AppendOnly, NeededFiles {
     this.rewriter.retries.reset();
   }
 
-  /** Returns undefined if there are no files, or if they match `staleFingerprint`. Throws StartError. */
-  openLoad(staleFingerprint?: string): DataLoad | undefined {
+  /** Returns undefined if there are no files, or if `isStale` returns true for the opened files. Throws StartError. */
+  openLoad(isStale = (): boolean => false): DataLoad | undefined {
     this.files.open();
-    const { manifest, fingerprint } = this.files;
-    this.#isStale = fingerprint !== undefined && fingerprint === staleFingerprint;
+    const { manifest } = this.files;
+    this.#isStale = isStale();
     if (this.#isStale)
       this.parts.log.warn(
         "Loading the RDB file instead of the AOF: the RDB file was saved after the AOF was turned off",
@@ -239,6 +242,7 @@ export class NodeAof implements AppendOnly, NeededFiles {
     try {
       files.loadManifest();
       files.removeTemporaryFiles();
+      files.syncNames();
       const isNew = this.#isStale || partsOf(files.manifest).length === 0;
       const position = this.#positionFile.take();
       rotation.openIncrement(isNew ? rotation.writeBase() : files.manifest);
@@ -247,7 +251,10 @@ export class NodeAof implements AppendOnly, NeededFiles {
       return isNew ? undefined : position;
     } catch (error) {
       const path = error instanceof DiskError ? error.path : files.directory;
-      throw new StartError(`Can't open the append-only file for writing: ${path}: ${dataErrorText(error)}`);
+      const hint = partsOf(files.manifest).length === 0 ? `. ${NO_AOF_HINT}` : "";
+      throw new StartError(
+        `Can't open the append-only file for writing: ${path}: ${dataErrorText(error)}${hint}`,
+      );
     }
   }
 

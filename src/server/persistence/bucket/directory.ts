@@ -14,7 +14,7 @@ import {
   withoutFiles,
 } from "../../../log/aof-manifest.ts";
 import type { AofFiles } from "../aof/aof-files.ts";
-import { readAofFingerprint } from "../dump-loader.ts";
+import { readRdbHeader } from "../dump-loader.ts";
 import type { Marks } from "./marks.ts";
 import type { DirectoryState } from "./start-plan.ts";
 
@@ -32,7 +32,7 @@ export function readDirectory(files: AofFiles, marks: Marks, rdbPath: string, pa
     appendDurably(listed.at(-1)!, ""); // a later power failure must not take back what the next mark covers
   }
   const hasRdb = rdbPath !== "" && exists(rdbPath);
-  const superseded = hasRdb ? readAofFingerprint(rdbPath) : undefined;
+  const superseded = hasRdb ? readRdbHeader(rdbPath).newerThan : undefined;
   const hasNewerRdb = superseded !== undefined && superseded === files.fingerprint;
   return { path, hasData: hasAof || hasRdb, hasNewerRdb, mark, incrementBytes };
 }
