@@ -60,7 +60,8 @@ export class ProxyServer {
   /** Replaces the options, as a reload of the configuration file does. */
   async configure(options: PoolOptions): Promise<void> {
     const cluster = this.seeds.map(({ host }) => `${host}:${PORT}`);
-    const text = JSON.stringify({ pool: { listen: `${this.host}:${PORT}`, cluster, ...options } });
+    const pool = { listen: `${this.host}:${PORT}`, cluster, protected_mode: false, ...options };
+    const text = JSON.stringify({ pool });
     const settings = readSettings(text, "proxy.yml");
     const applied = new Promise((resolve) => this.process.post(() => resolve(this.#proxy.apply(settings))));
     // Without the sleep, the caller would continue in the proxy's process.

@@ -6,13 +6,14 @@ import { scenario, startCluster } from "../steps.ts";
 
 scenario("a pool without a password refuses remote clients, unless it is opened explicitly", async (sim) => {
   const proxy = await ProxyServer.start(sim, (await startCluster(sim)).servers);
-  const remote = new Process(sim.scheduler, "10.0.0.9");
-  const remoteReply = async (options: PoolOptions): Promise<unknown> => {
-    await proxy.configure(options);
-    return await remote.within(() => new ProxyConnection(sim, proxy.host)).call("PING");
+  const replyAt = async (host: string, options: PoolOptions): Promise<unknown> => {
+    await proxy.configure({ protected_mode: undefined, ...options });
+    const client = new Process(sim.scheduler, host);
+    return await client.within(() => new ProxyConnection(sim, proxy.host)).call("PING");
   };
+  const remoteReply = (options: PoolOptions): Promise<unknown> => replyAt("10.0.0.9", options);
   expect(await remoteReply({})).toMatch(/^-DENIED .*protected_mode: false/);
-  expect(await (await proxy.connect()).must("PING")).toBe("PONG");
+  expect(await replyAt("127.0.0.1", {})).toBe("PONG");
   expect(await remoteReply({ protected_mode: false })).toBe("PONG");
   expect(await remoteReply({ users: { default: "on nopass +ping" } })).toBe("PONG");
   expect(await remoteReply({ users: { app: "on >secret +ping" } })).toMatch(/^-NOAUTH/);
