@@ -108,9 +108,14 @@ export interface NodeRedisConnection extends ClientLogin {
 /** The choices that the `intercept` option shares with `slotmesh/intercept`. They apply while addresses are intercepted. */
 export interface InterceptChoices {
   /**
-   * What happens to a Redis request for an address that is neither intercepted nor an embedded server of this thread.
-   * `"warn"` prints one warning for each address, `"error"` also fails the request before it is sent, and `"bypass"`
-   * does nothing. Default: `"warn"`.
+   * The real servers that Redis requests may reach: addresses such as `localhost:6380`, URLs, or paths of Unix sockets.
+   * An intercepted address stays intercepted. Default: none.
+   */
+  readonly realServers?: string | readonly string[] | undefined;
+  /**
+   * What happens to a Redis request for an address that is not intercepted, not in `realServers`, and not an embedded
+   * server of this thread. `"error"` fails the request before it is sent, `"warn"` sends it, and both print one warning
+   * for each address. `"bypass"` sends it silently. Default: `"error"`.
    */
   readonly onUnhandledRequest?: "warn" | "error" | "bypass" | undefined;
   /**

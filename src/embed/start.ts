@@ -26,6 +26,7 @@ import {
   readSentinelsOptions,
   readServerOptions,
 } from "./start-options.ts";
+import { parseRealServers } from "./validation/choices.ts";
 
 export function startServer(options: ServerOptions = {}): Promise<EmbeddedServer> {
   return start(options, (interception) => launchServer(readServerOptions(options), interception));
@@ -61,7 +62,8 @@ async function start<Handle extends { stop(): Promise<void> }>(
 ): Promise<Handle> {
   try {
     const urls = readInterceptedUrls(options);
-    const interception = urls && new Interception(urls, options);
+    const interception =
+      urls && new Interception(urls, { ...options, realServers: parseRealServers(options.realServers) });
     const run = async (): Promise<Handle> => {
       checkTricksSetting();
       return await withClock(() => launch(interception));

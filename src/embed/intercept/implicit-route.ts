@@ -53,8 +53,8 @@ export class ImplicitRoute implements Route {
   }
 
   get choices(): Choices {
-    const { onUnhandledRequest, nativeClients } = this.settings;
-    return { onUnhandledRequest, nativeClients };
+    const { onUnhandledRequest, realServers, nativeClients } = this.settings;
+    return { onUnhandledRequest, realServers, nativeClients };
   }
 
   /** Accepts unchanged settings after the start, because a runner may repeat a set-up file for each test file. */

@@ -1,11 +1,13 @@
 // Validates the argument of `server.configure`, and the address lists in the environment.
+import type { Choices } from "../../io/intercept/routes.ts";
 import { isPermitted } from "../../io/runtime.ts";
 import { CHOICE_READERS, readChoice } from "../validation/choices.ts";
 import { parseRedisUrl, type RedisUrl, URL_FORM } from "../validation/redis-url.ts";
 import { ArgumentError, invalid, readObject } from "../validation/values.ts";
 import type { InterceptSettings } from "./api.ts";
 
-export type Settings = Omit<InterceptSettings, "addresses"> & { readonly addresses?: readonly RedisUrl[] };
+export type Settings = Omit<InterceptSettings, "addresses" | keyof Choices> &
+  Choices & { readonly addresses?: readonly RedisUrl[] };
 
 /** The server's start validates the directives and the ACL rules. */
 const READERS: Readonly<Record<keyof Settings, (value: unknown) => unknown>> = {

@@ -3,7 +3,7 @@ import { findDirective } from "../../config/directives.ts";
 import type { Directives } from "../api.ts";
 import { warn } from "./warnings.ts";
 
-const INTERCEPT_OPTIONS = ["intercept", "onUnhandledRequest", "nativeClients"] as const;
+const INTERCEPT_OPTIONS = ["intercept", "onUnhandledRequest", "realServers", "nativeClients"] as const;
 
 export const START_OPTIONS = {
   startServer: ["port", "dir", "config", "users", "tls", "timeoutMs", "onCrash", ...INTERCEPT_OPTIONS],

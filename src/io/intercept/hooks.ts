@@ -10,7 +10,7 @@ import { hookBunRedis, recordBunClients } from "./native/bun-redis.ts";
 import { hookDeno } from "./native/deno.ts";
 import { defineValue, type Method, patch } from "./patch.ts";
 import { canonicalHost, findRoute, originalHost, type Route, table } from "./routes.ts";
-import { watchSocket } from "./unhandled.ts";
+import { watchSocket, watchUpgrade } from "./unhandled.ts";
 
 type Connect = (this: Socket, ...args: unknown[]) => Socket;
 
@@ -18,6 +18,7 @@ interface ConnectOptions {
   readonly host?: unknown;
   readonly port?: unknown;
   readonly path?: unknown;
+  readonly socket?: unknown;
   readonly onread?: unknown;
 }
 
@@ -84,9 +85,20 @@ function hookNewSockets(prototype: Socket): () => void {
       defineValue(this, "connecting", value);
       // A subclass with its own `connect`, such as a mock, decides itself whether it connects.
       if (this.connect === prototype.connect) defineValue(this, "connect", connect, false);
+      // `tls.connect({ socket })` calls no `connect`. The constructor sets `_parent` to that socket.
+      if ("getPeerCertificate" in this) hookParent(this);
     },
   });
   return () => void Reflect.deleteProperty(prototype, "connecting");
+}
+
+function hookParent(secure: Socket): void {
+  let parent: unknown = null;
+  Object.defineProperty(secure, "_parent", {
+    configurable: true,
+    get: () => parent,
+    set: (value: unknown) => watchUpgrade(secure, (parent = value)),
+  });
 }
 
 function optionsOf([first, second]: unknown[]): ConnectOptions {
@@ -105,6 +117,7 @@ function withRoutes(next: Connect): Connect {
     const port = Number(options.port);
     const route = options.path ? undefined : findRoute(host, port);
     if (route === undefined) {
+      watchUpgrade(this, options.socket); // Bun's `tls.connect({ socket })`
       if (options.path || port)
         watchSocket(this, options.path ? { path: String(options.path) } : { host, port });
       return withRealLookup(() =>

@@ -9,6 +9,8 @@ export type UnhandledAction = "warn" | "error" | "bypass";
 /** `InterceptChoices` of the public API documents these options. */
 export interface Choices {
   readonly onUnhandledRequest?: UnhandledAction | undefined;
+  /** The `host port` or the path of each server that requests may reach. */
+  readonly realServers?: readonly string[] | undefined;
   readonly nativeClients?: "intercept" | "bypass" | undefined;
 }
 

@@ -1,19 +1,22 @@
-// Reports a Redis request to an address that is neither intercepted nor served by an embedded node. A connection's
-// first bytes show whether it speaks the Redis protocol, so other protocols pass.
+// Refuses a Redis request to an address that is not intercepted, not in `realServers`, and not served by an embedded
+// node. A connection's first bytes show whether it speaks the Redis protocol, so other protocols pass.
 // oxlint-disable no-underscore-dangle
 import { Buffer } from "node:buffer";
 import type { Socket } from "node:net";
 import { threadState } from "../thread-state.ts";
 import { defineValue } from "./patch.ts";
+import { RefusedConnection } from "./refused-connection.ts";
 import { ownListeners, table, type UnhandledAction } from "./routes.ts";
 
 /** The `host` is a result of `canonicalHost`. */
 export type Destination = { readonly host: string; readonly port: number } | { readonly path: string };
 
-/** A RESP array, or an inline FLUSHALL or FLUSHDB. Inline commands such as GET and PING exist in other protocols too. */
-const REQUEST = /^(\*\d+\r\n|FLUSH(ALL|DB)\s)/i;
-const INCOMPLETE_REQUEST = /^(\*\d{0,10}\r?)?$/;
-const EXAMINED_BYTES = 16;
+/** Inline commands such as GET and PING exist in other protocols too, so the line after them decides. */
+const PREAMBLE = /^(((PING|AUTH|HELLO|SELECT|CLIENT|INFO|MULTI)( [^\r\n]*)?)?\r?\n)+/i;
+/** A RESP array, or an inline command that destroys data. Memcached's `set` has three numbers after the key. */
+const REQUEST = /^(\*\d+\r\n|(FLUSHALL|FLUSHDB|DEL|UNLINK)\s|SET (?!\S+( -?\d+){3}))/i;
+const INCOMPLETE_REQUEST = /^(\*\d{0,10}\r?|[a-z]{0,8})$/i;
+const EXAMINED_BYTES = 512;
 
 const printed = threadState("interception-warnings", () => new Set<string>());
 
@@ -26,7 +29,7 @@ export function warnOnce(message: string): void {
 /** The first route that has the setting decides. */
 export function unhandledAction(): UnhandledAction {
   if (table.routes.length === 0) return "bypass";
-  return table.routes.map(({ choices }) => choices?.onUnhandledRequest).find(Boolean) ?? "warn";
+  return table.routes.map(({ choices }) => choices?.onUnhandledRequest).find(Boolean) ?? "error";
 }
 
 /** Returns the error with which the request must fail, or undefined if the request may be sent. */
@@ -34,24 +37,29 @@ export function reportUnhandled(subject: string, remedy: string): Error | undefi
   const action = unhandledAction();
   if (action === "bypass") return undefined;
   const outcome = action === "error" ? "was refused" : "goes to the real server";
-  const message = `${subject} is not intercepted, and ${outcome}. ${remedy}, or set onUnhandledRequest to "bypass".`;
+  const message = `${subject} is not intercepted, and ${outcome}. ${remedy}.`;
   warnOnce(message); // also for an error, because a client may retry without reporting it
   if (action === "warn") return undefined;
   return Object.assign(new Error(`slotmesh: ${message}`), { code: "ERR_SLOTMESH_UNHANDLED_REQUEST" });
 }
 
-/** Like `reportUnhandled`, but ignores the addresses of embedded nodes. */
+/** Like `reportUnhandled`, but ignores the addresses of embedded nodes and of `realServers`. */
 export function reportRequest(to: Destination): Error | undefined {
   const key = "path" in to ? to.path : `${to.host} ${to.port}`;
   if (ownListeners.has(key) || table.embeddedAddresses.has(key)) return undefined;
+  if (table.routes.some(({ choices }) => choices?.realServers?.includes(key))) return undefined;
+  const orAllow = "or allow that server with the option realServers";
   if ("path" in to)
-    return reportUnhandled(`a Redis request to ${JSON.stringify(to.path)}`, "Give the client a TCP address");
+    return reportUnhandled(
+      `a Redis request to ${JSON.stringify(to.path)}`,
+      `Give the client a TCP address, ${orAllow}`,
+    );
   const address = to.host.includes(":") ? `[${to.host}]:${to.port}` : `${to.host}:${to.port}`;
   const hasLineRoute = table.routes.some(({ memory }) => memory === undefined);
   const setting = hasLineRoute
     ? "SLOTMESH_INTERCEPT or server.configure({ addresses })"
     : "the intercept option";
-  return reportUnhandled(`a Redis request to ${address}`, `Add the address to ${setting}`);
+  return reportUnhandled(`a Redis request to ${address}`, `Add the address to ${setting}, ${orAllow}`);
 }
 
 /** Examines the first output of one connection. */
@@ -59,13 +67,15 @@ export class OutputWatch {
   /** Undefined once the protocol is known. */
   #start: string | undefined = "";
   #refusal: Error | undefined;
+  /** Only for a socket of node:net or node:tls. */
+  refused: RefusedConnection | undefined;
 
-  constructor(private readonly to: Destination) {}
+  constructor(readonly to: Destination) {}
 
   /** Must be called before each write. Returns the error with which the write must fail, if any. */
   check(chunk: unknown, offset = 0): Error | undefined {
     if (this.#start === undefined) return this.#refusal;
-    const start = this.#start + startOf(chunk, offset);
+    const start = (this.#start + startOf(chunk, offset)).replace(PREAMBLE, "");
     this.#start = INCOMPLETE_REQUEST.test(start) ? start : undefined;
     if (REQUEST.test(start)) this.#refusal = reportRequest(this.to);
     return this.#refusal;
@@ -85,21 +95,32 @@ function startOf(chunk: unknown, offset: number): string {
 
 const watches = new WeakMap<Socket, OutputWatch>();
 
+/** Watches a TLS socket that runs over a watched socket, whose own writes it bypasses. */
+export function watchUpgrade(secure: Socket, plain: unknown): void {
+  const to = watches.get(plain as Socket)?.to;
+  if (to !== undefined) watchSocket(secure, to);
+}
+
 /** Watches a socket of node:net or node:tls. A socket that connects again gets a new watch. */
 export function watchSocket(socket: Socket, to: Destination): void {
   const isWatched = watches.has(socket);
   watches.set(socket, new OutputWatch(to));
   if (isWatched) return;
   const { _write: write, _writev: writev } = socket;
-  const check = (chunk: unknown): Error | undefined => watches.get(socket)!.check(chunk);
-  const checkedWrite: typeof write = (chunk, encoding, done) => {
-    const refusal = check(chunk);
-    return refusal ? done(refusal) : write.call(socket, chunk, encoding, done);
+  const send = (chunks: (string | Uint8Array)[], done: (error?: Error) => void, pass: () => void): void => {
+    const watch = watches.get(socket)!;
+    const refusal = chunks.map((chunk) => watch.check(chunk)).at(-1);
+    if (refusal === undefined) return pass();
+    done((watch.refused ??= new RefusedConnection(socket, refusal)).write(chunks));
   };
-  const checkedWritev: typeof writev = (chunks, done) => {
-    const refusal = chunks.map(({ chunk }) => check(chunk)).at(-1);
-    return refusal ? done(refusal) : writev!.call(socket, chunks, done);
-  };
+  const checkedWrite: typeof write = (chunk, encoding, done) =>
+    send([chunk], done, () => write.call(socket, chunk, encoding, done));
+  const checkedWritev: typeof writev = (chunks, done) =>
+    send(
+      chunks.map(({ chunk }) => chunk),
+      done,
+      () => writev!.call(socket, chunks, done),
+    );
   defineValue(socket, "_write", checkedWrite, false);
   if (writev) defineValue(socket, "_writev", checkedWritev, false);
 }

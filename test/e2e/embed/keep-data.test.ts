@@ -55,7 +55,7 @@ test("a killed server returns with its databases, expiry times, functions and in
   for (const count of [1, 2]) {
     expect(await server.command<number>("INCR", "counter")).toBe(count);
     await server.kill();
-    expect(readdirSync(server.dir).filter((name) => !/^node/.test(name))).toEqual([]);
+    expect(readdirSync(server.dir).filter((name) => !name.startsWith("node"))).toEqual([]);
     await server.restart();
   }
   expect(await server.commandIn<number>(3, "TTL", "key")).toBeWithin(900, 1001);

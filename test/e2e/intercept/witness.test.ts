@@ -5,9 +5,12 @@ import { INSTALL_MS } from "../../support/install/installs.ts";
 import { hasOldestNode, OLDEST_NODE, PINNED_RUNTIMES } from "../../support/install/runtime-versions.ts";
 import { commandOf, RUNTIMES } from "../../support/install/runtimes.ts";
 import { startWitness } from "../../support/intercept/witness.ts";
+import { freePort } from "../../support/ports.ts";
 import { run } from "../../support/process.ts";
 import { longTest, variants } from "../../support/repetitions.ts";
-import { ROOT } from "../../support/servers.ts";
+import { ROOT, startRedis } from "../../support/servers.ts";
+import { tempDir } from "../../support/temp.ts";
+import { TestCa } from "../../support/tls.ts";
 
 const scope = fileScope();
 let witness: Awaited<ReturnType<typeof startWitness>>;
@@ -38,8 +41,8 @@ describe.each(variants(ALL_RUNTIMES, 2))("under %s", (runtime) => {
 
   test("the settings apply", async () => expect(await start("settings.mjs")).toEqual(SILENT));
 
-  test("a request to another address causes one warning", async () => {
-    const { output, reachedRedis } = await start("unhandled.mjs");
+  test("a setting lets a request to another address pass with one warning", async () => {
+    const { output, reachedRedis } = await start("unhandled.mjs", "warn");
     expect(output).toMatch(
       new RegExp(`^slotmesh: warning: .*:${witness.port} .*SLOTMESH_INTERCEPT.*\ndone\n$`),
     );
@@ -50,9 +53,18 @@ describe.each(variants(ALL_RUNTIMES, 2))("under %s", (runtime) => {
 describe.each([...ALL_RUNTIMES])("under %s", (runtime) => {
   const start = (...args: string[]) => runProgram([...launcherOf(runtime), ...args]);
 
-  test("a setting refuses a request to another address", async () => {
+  test("a request to another address is refused", async () => {
     const output = expect.stringMatching(/^.*was refused.*\ndone\n$/);
-    expect(await start("unhandled.mjs", "error")).toEqual({ reachedRedis: false, output });
+    expect(await start("unhandled.mjs")).toEqual({ reachedRedis: false, output });
+  });
+
+  test("client libraries and TLS connections reach only the servers in realServers", async () => {
+    const tlsPort = await freePort();
+    const { flags } = new TestCa(tempDir(scope)).issue("server");
+    const real = await startRedis(scope, { ...flags, "tls-port": tlsPort, "tls-auth-clients": "no" });
+    const variables = { PORT: String(real.port), TLS_PORT: String(tlsPort), CA: flags["tls-ca-cert-file"] };
+    const { output } = await runProgram([...launcherOf(runtime), "real-servers.mjs"], variables);
+    expect(output).toMatch(/^(.*was refused.*\n){2}done\n$/);
   });
 
   test("children and workers share the server", async () => {
@@ -126,7 +138,7 @@ test("Bun's client fails if the process may not listen", async () => {
 test("a Bun client with an unknown address is reported", async () => {
   const program = `
     const client = new Bun.RedisClient("${witness.url}");
-    await (await import("slotmesh")).startServer({ intercept: "${witness.url}", onUnhandledRequest: "error" });
+    await (await import("slotmesh")).startServer({ intercept: "${witness.url}" });
     await client.send("FLUSHALL", []).catch(() => {});`;
   const output = expect.stringContaining("preload slotmesh first");
   expect(await evaluate("bun", program)).toEqual({ reachedRedis: false, output });

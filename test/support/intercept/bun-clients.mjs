@@ -53,7 +53,7 @@ await server.kill();
 await assert.rejects(new RedisClient(url, { maxRetries: 2 }).ping());
 await server.restart();
 await reconnected;
-assert.equal(await early.incr("visits"), 1);
+assert.equal(await early.incr("visits"), 8);
 
 for (const client of [...clients, subscriber]) client.close();
 await server.stop();

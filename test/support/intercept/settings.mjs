@@ -11,6 +11,7 @@ for (const [settings, message] of [
   [{ adresses: [] }, /no setting 'adresses'/],
   [{ addresses: ["a.invalid", "http://b.invalid"] }, /addresses\[1\] must be .*, not "http:\/\/b.invalid"/],
   [{ addresses: "http://a:hunter2@b.invalid" }, /addresses\[0\] must be (?!.*hunter2)/],
+  [{ realServers: ["localhost:1", "http://x"] }, /realServers\[1\] must be the path of a Unix socket/],
   [{ onUnhandledRequest: "throw" }, /onUnhandledRequest must be one of .*, not "throw"/],
   [{ share: "yes" }, /share must be/],
   [{ config: "maxmemory 1" }, /config must be an object/],

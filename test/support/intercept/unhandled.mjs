@@ -9,9 +9,10 @@ import { server } from "slotmesh/intercept";
 import { CLIENTS } from "./raw-clients.mjs";
 
 const [onUnhandledRequest, port] = [process.argv[2], Number(process.env.WITNESS_PORT)];
+const isRefused = onUnhandledRequest === undefined;
 server.configure({ onUnhandledRequest });
 for (const send of CLIENTS)
-  if (onUnhandledRequest === "error") await assert.rejects(send(port, "FLUSHALL"), /is not intercepted/);
+  if (isRefused) await assert.rejects(send(port, "FLUSHALL"), /is not intercepted/);
   else assert.equal(await send(port, "PING"), "PONG");
 
 const web = createServer((_, response) => response.end("web"));
@@ -20,7 +21,7 @@ const [response] = await once(get(`http://127.0.0.1:${web.address().port}`, { ag
 assert.equal(await text(response), "web");
 web.close();
 
-if (onUnhandledRequest === "error") {
+if (isRefused) {
   const cluster = await startCluster({ masters: 1, replicas: 1 });
   for (const own of [...cluster.ports, (await cluster.proxy()).port])
     for (const send of CLIENTS) assert.equal(await send(own, "PING"), "PONG");

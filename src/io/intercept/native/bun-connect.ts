@@ -62,4 +62,11 @@ function watch(socket: Bun.Socket, to: Destination): void {
     };
     defineValue(socket, name, checked, false);
   }
+  const upgrade = socket.upgradeTLS.bind(socket);
+  const watchedUpgrade: typeof upgrade = (options) => {
+    const [raw, secure] = upgrade(options);
+    watch(secure as Bun.Socket, to);
+    return [raw, secure];
+  };
+  defineValue(socket, "upgradeTLS", watchedUpgrade, false);
 }
