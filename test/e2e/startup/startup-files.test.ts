@@ -140,14 +140,16 @@ describe("dump.rdb prevents startup", () => {
   });
 });
 
-test("an unwritable directory prevents startup in cluster mode or with AOF", async () => {
-  const reason = "(Operation not permitted|Permission denied|Read-only file system)$";
+test("an unwritable directory prevents startup", async () => {
+  const reason = "(Operation not permitted|Permission denied|Read-only file system)";
   const dir = "/sys/kernel"; // not writable even by root
   expect(await startupError(dir)).toMatch(
-    new RegExp(`^slotmesh: Can't open ${dir}/nodes\\.conf\\.lock in order to acquire a lock: ${reason}`),
+    new RegExp(`^slotmesh: Can't open ${dir}/nodes\\.conf\\.lock in order to acquire a lock: ${reason}$`),
   );
-  expect(await startupError(dir, "--cluster-enabled", "no", "--appendonly", "yes")).toMatch(
-    new RegExp(`^slotmesh: Can't open the append-only file for writing: ${dir}/appendonlydir: ${reason}`),
+  expect(await startupError(dir, "--cluster-enabled", "no")).toMatch(
+    new RegExp(
+      `^slotmesh: Can't open the append-only file for writing: ${dir}/appendonlydir: ${reason}\\. Set dir`,
+    ),
   );
 });
 

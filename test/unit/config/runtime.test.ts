@@ -201,6 +201,22 @@ describe("CONFIG REWRITE", () => {
     expect(rewriteConfiguration(rewritten, again)).toBe(rewritten);
   });
 
+  test.each([
+    ["", [], "yes"],
+    ['save ""', [], "no"],
+    ['save ""\nsave 60 1', [], "yes"],
+    ['appendonly yes\nsave ""', [], "yes"],
+    ["appendonly no\nsave 60 1", [], "no"],
+    ["", [["save", ""]], "yes"],
+    ['save ""', [["save", "60 1"]], "no"],
+    ['save ""', [["appendonly", "yes"]], "yes"],
+  ] as const)("%j and CONFIG SET %j give appendonly %s, also after a restart", (main, pairs, expected) => {
+    const config = start(["c.conf"], { "c.conf": main });
+    accept(config, pairs);
+    const again = start(["c.conf"], { "c.conf": rewriteConfiguration(main, config) });
+    expect([config.text("appendonly"), again.text("appendonly")]).toEqual([expected, expected]);
+  });
+
   test("replicaof is written only outside cluster mode, because in cluster mode nodes.conf records the master", () => {
     const config = start(["--cluster-enabled", "no"]);
     config.recordMaster({ host: "a b", port: 7 });

@@ -81,7 +81,7 @@ test("commands that need no data work, and all others get LOADING", async () => 
   });
   const needData = ["PING", "GET key", "SET key new", "CLUSTER NODES", "SAVE", "PSYNC ? -1", "REPLICAOF a 1"];
   for (const request of needData) expect(await client.ask(...request.split(" "))).toStartWith(LOADING);
-  for (const setting of ["dir /", "appendonly yes"])
+  for (const setting of ["dir /", "appendonly no"])
     expect(await client.ask("CONFIG", "SET", ...setting.split(" "))).toStartWith(LOADING);
   const needNone = ["ECHO x", "CONFIG SET maxclients 500", "SUBSCRIBE c", "UNSUBSCRIBE c", "MULTI"];
   for (const request of needNone)
