@@ -151,7 +151,7 @@ export class DumpRecord {
   #read(): Content | undefined {
     try {
       const content = JSON.parse(isFile(this.#path) ? readText(this.#path) : "") as Content;
-      return Object.keys(content.dumps).length > 0 ? content : undefined;
+      return content.dumps instanceof Object ? content : undefined;
     } catch {
       return undefined;
     }
@@ -159,7 +159,7 @@ export class DumpRecord {
 
   #write(): void {
     const { aof, dataDirectory } = this.parts;
-    if (aof.state !== "on" || !dataDirectory.isDurable) return;
+    if (aof.state !== "on" || !dataDirectory.isDurable || this.#dumps[this.#name] === undefined) return;
     this.#manifest = aof.files.manifest;
     const manifestAtMs = changedAtMs(aof.files.manifestPath);
     const content: Content = { dumps: this.#dumps, manifestAtMs, savingSeconds: this.#saving?.seconds };

@@ -3,6 +3,7 @@ import { afterAll, describe, expect, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { planCluster } from "../../../src/cli/cluster/cluster-plan.ts";
+import { configure } from "../../../src/config/start.ts";
 import { makeNodeConfiguration } from "../../../src/launch/node-directories.ts";
 import { Scope } from "../../support/cleanup.ts";
 import { tempDir } from "../../support/temp.ts";
@@ -34,6 +35,17 @@ describe("flags", () => {
   test("the nodes warm up only on request", () => {
     expect(plan("").directives).toContain("--warm-up no");
     expect(plan("--warm-up yes").directives).not.toContain("--warm-up no");
+  });
+
+  test.each([
+    ["", "yes no"],
+    ["--dir /d", "yes always"],
+    ["--appendfsync everysec", "yes everysec"],
+    ["--appendonly no", "no no"],
+    ["--save", "no no"],
+  ])("with %j, appendonly and appendfsync are %s", (line, expected) => {
+    const config = configure(plan(line).directives);
+    expect(`${config.text("appendonly")} ${config.text("appendfsync")}`).toBe(expected);
   });
 
   test("other flags are passed to every node as directives, in order", () => {

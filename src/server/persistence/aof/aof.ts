@@ -377,6 +377,7 @@ export class NodeAof implements AppendOnly, NeededFiles {
   }
 
   #checkFilesAfterWrites(): void {
+    if (this.parts.status.isStopped) return; // a late flush must not bring back a deleted directory
     if (this.loggedTo === this.#checkedTo || monotonicMs() - this.#checkedAtMs < FILE_CHECK_INTERVAL_MS)
       return;
     this.#checkedTo = this.loggedTo;

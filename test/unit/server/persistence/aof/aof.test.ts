@@ -24,7 +24,7 @@ import { run } from "../../../../support/process.ts";
 import { repetitions } from "../../../../support/repetitions.ts";
 
 const scope = fileScope();
-const ON = { appendonly: "yes", save: "" };
+const ON = { appendonly: "yes", appendfsync: "everysec", save: "" };
 
 /** Starts a node with AOF enabled, on a copy of the AOF files of `from` if given. */
 function startedNode(directives = {}, from?: Node): Node {
@@ -83,7 +83,7 @@ test("PUBLISH is not written to the AOF", () => {
 });
 
 test("aof-timestamp-enabled annotates the records that are logged while it is on", () => {
-  const node = startedNode();
+  const node = startedNode({ "aof-timestamp-enabled": "no" });
   const peer = new Peer(node);
   expect(peer.ask("SET", "before", "1")).toBe("+OK\r\n");
   expect(peer.ask("CONFIG", "SET", "aof-timestamp-enabled", "yes")).toBe("+OK\r\n");
@@ -158,7 +158,7 @@ test.each([
 });
 
 test("no data is lost if the node shuts down before the first base file of a newly enabled AOF is written", async () => {
-  const node = bareNode(scope, { save: "" });
+  const node = bareNode(scope, { appendfsync: "everysec", save: "" });
   const peer = new Peer(node);
   expect(peer.ask("SET", "before", "1")).toBe("+OK\r\n");
   expect(peer.ask("CONFIG", "SET", "appendonly", "yes")).toBe("+OK\r\n");
