@@ -88,7 +88,7 @@ export class Users {
   readonly default: User;
   /** The user of the replication stream and of AOF replay. It is not listed and cannot authenticate. */
   readonly superuser: User;
-  /** Called with the users that were changed or deleted. */
+  /** Called with the users that were created, changed or deleted. */
   onChanged: (users: ReadonlySet<User>) => void = () => {};
   /** Called before a user is created, changed or deleted. */
   onRevised: (() => void) | undefined;
@@ -112,6 +112,12 @@ export class Users {
     return this.#byName.get(name);
   }
 
+  /** True if a selector of the user allows the command, which has a name such as `cluster|meet`. */
+  mayRun({ rules }: User, command: string): boolean {
+    const { id } = this.environment.catalog.commands.get(command)!;
+    return rules.selectors.some(({ commands }) => commands.allowed[id] === 1);
+  }
+
   /** True if the name belongs to a user other than the default user, or is in `deletedNames`. */
   isNamedUser(name: string): boolean {
     return name !== DEFAULT_USER && (this.#byName.has(name) || this.deletedNames?.has(name) === true);
@@ -131,11 +137,8 @@ export class Users {
   /** Creates a user, or replaces its rules in place, so that its clients keep their user. */
   define(name: string, rules: UserRules): void {
     this.onRevised?.();
-    const user = this.#byName.get(name);
-    if (user === undefined) {
-      this.#byName.set(name, new User(name, rules));
-      return;
-    }
+    const user = this.#byName.get(name) ?? new User(name, rules);
+    this.#byName.set(name, user);
     user.rules = rules;
     this.onChanged(new Set([user]));
   }

@@ -352,6 +352,8 @@ const cluster = {
   "cluster-replica-validity-factor": count(10, 0, INT_MAX, alias("cluster-slave-validity-factor")),
   /** slotmesh only: fails over immediately when a master's process has died. */
   "cluster-fast-fail": no(),
+  /** From Redis 8.12, which refuses to start without TLS instead. */
+  "cluster-bus-port-protected-mode": yes(),
   /** slotmesh only: authenticates bus peers. During a rotation, lists the new and the old secret. */
   "cluster-bus-secret": row(
     list(MAX_SECRETS, "at most two secrets are allowed: the new one and the old one"),

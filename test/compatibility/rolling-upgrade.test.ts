@@ -1,13 +1,16 @@
 // Upgrades a cluster with `cluster-write-acks` from an earlier release, node by node and under a write load. On the
 // way, the shard with nodes of both releases fails over in both directions, and loses a master of each release.
-import { test } from "bun:test";
+import { expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { must } from "../support/client.ts";
 import { ListWriter } from "../support/clusters/list-writer.ts";
 import { isMasterAt, LIST, Shard } from "../support/clusters/shard.ts";
+import { mustRunCli } from "../support/copy/cli.ts";
 import { eventually } from "../support/eventually.ts";
 import { buildRelease, hasCommit, UPGRADED_RELEASE } from "../support/install/earlier-release.ts";
 import { INSTALL_MS } from "../support/install/installs.ts";
+import { freePorts } from "../support/ports.ts";
+import { type Flags, redisCli, type Server, startSlotmesh } from "../support/servers.ts";
 import { TEST_TIMEOUT_MS } from "../support/timeouts.ts";
 
 const scope = fileScope();
@@ -22,10 +25,14 @@ const FLAGS = {
 const FAILOVER_ATTEMPT_MS = 12_000;
 const WRITES_PER_STEP = 20;
 
+let build: ReturnType<typeof buildRelease> | undefined;
+const earlierRelease = (): ReturnType<typeof buildRelease> =>
+  (build ??= buildRelease(scope, UPGRADED_RELEASE));
+
 test.skipIf(!hasCommit(UPGRADED_RELEASE))(
   `a rolling upgrade from ${UPGRADED_RELEASE} loses no acknowledged write`,
   async () => {
-    const startEarlier = await buildRelease(scope, UPGRADED_RELEASE);
+    const startEarlier = await earlierRelease();
     const shard = await Shard.start(scope, {
       replicas: 2,
       voters: 2,
@@ -89,3 +96,54 @@ test.skipIf(!hasCommit(UPGRADED_RELEASE))(
   },
   TEST_TIMEOUT_MS + INSTALL_MS, // the build may have to compile the release's engine
 );
+
+test.skipIf(!hasCommit(UPGRADED_RELEASE)).each<[string, Flags]>([
+  ["a bus secret", {}],
+  ["protected mode off", { "cluster-bus-port-protected-mode": "no" }],
+])(
+  "a cluster with a password upgrades node by node, with %s",
+  async (way, newFlags) => {
+    const startEarlier = await earlierRelease();
+    const password = "secret";
+    const timing = { "cluster-node-timeout": 2000 };
+    const ports = await freePorts(3);
+    const addresses = ports.map((port) => `127.0.0.1:${port}`);
+    const servers = await Promise.all(ports.map((port) => startEarlier(scope, timing, { port, password })));
+    await redisCli(["-a", password, "--cluster", "create", ...addresses, "--cluster-yes"]);
+    const configure = (name: string, value: string): Promise<unknown> =>
+      mustRunCli(["config", "set", name, value, addresses[0]!, "--yes"], {
+        env: { REDISCLI_AUTH: password },
+      });
+
+    if (way === "a bus secret") await configure("cluster-bus-secret", "a-secret-of-sufficient-length");
+    for (const [i, { port, dir }] of servers.entries()) {
+      await servers[i]!.stop();
+      servers[i] = await startSlotmesh(scope, { ...timing, ...newFlags }, { port, dir, password });
+      await untilLinked(servers);
+    }
+    await configure("cluster-bus-port-protected-mode", "yes");
+    await untilLinked(servers);
+    for (const server of servers) await server.stop();
+  },
+  TEST_TIMEOUT_MS + INSTALL_MS,
+);
+
+/** Waits until every node has received a new PONG from each peer. */
+async function untilLinked(servers: readonly Server[]): Promise<void> {
+  const sinceMs = Date.now();
+  for (const server of servers) {
+    const client = await server.connect();
+    const check = async (): Promise<boolean> => {
+      const peers = (await client.text("CLUSTER", "NODES"))
+        .split("\n")
+        .filter((line) => / master /.test(line));
+      const answered = peers.filter(
+        (line) => Number(line.split(" ")[5]) >= sinceMs && / connected/.test(line),
+      );
+      expect(answered).toHaveLength(servers.length - 1);
+      return true;
+    };
+    await eventually(check, `${server.port} is linked with its peers`);
+    client.close();
+  }
+}

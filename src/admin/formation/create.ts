@@ -1,4 +1,5 @@
 // Implements `slotmesh create`: forms a cluster from running, empty nodes of slotmesh, Redis or Valkey.
+import { PASSWORD_ADVICE } from "../../cluster/bus/transport.ts";
 import { OperatorError } from "../../client/errors.ts";
 import { rangeText } from "../../cluster/bus/slot-bitmap.ts";
 import { type Address, addressText } from "../../client/address.ts";
@@ -68,7 +69,7 @@ async function advance(
   switch (stage.kind) {
     case "send":
       await sendAll(ask, stage.requests);
-      return "the nodes cannot reach each other's bus ports";
+      return `the nodes cannot reach each other's bus ports, or refuse each other. ${PASSWORD_ADVICE}`;
     case "wait":
       return stage.reason;
     case "conflict":

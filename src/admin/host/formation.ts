@@ -19,7 +19,8 @@ interface FormationParts {
   readonly log: HostLog;
 }
 
-export const MEETING = "the nodes must meet, which needs open bus ports and the same cluster-bus-secret";
+export const MEETING =
+  "the nodes must meet, which needs open bus ports and the same passwords and cluster-bus-secret";
 
 /** Returns the number of replicas per master of a new cluster. */
 export const initialReplicas = ({ replicas, peers }: Pick<HostSettings, "replicas" | "peers">): number =>

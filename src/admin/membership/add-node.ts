@@ -1,6 +1,7 @@
 // Implements `slotmesh add-node`: adds a running, empty node to a cluster, as a master with its share of the
 // slots or as a replica. If the node is already a member, for example after an interrupted run, only the
 // remaining steps are performed.
+import { PASSWORD_ADVICE } from "../../cluster/bus/transport.ts";
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import { OperatorError } from "../../client/errors.ts";
 import { readInfo } from "../../client/info.ts";
@@ -184,7 +185,12 @@ async function meet(
   }
   const isKnown = ({ nodes: seen }: NodeView): boolean =>
     seen.some(({ id }) => id === node.id) && seen.filter(isAlive).every(({ connected }) => connected);
-  await cluster.untilAgreed({ isSatisfied: isKnown });
+  await cluster.untilAgreed({ isSatisfied: isKnown }).catch((error: unknown) => {
+    if (!(error instanceof OperatorError)) throw error;
+    throw new OperatorError(
+      `${error.message}\nThe log of ${node.address} names a refused link. ${PASSWORD_ADVICE}.`,
+    );
+  });
   ui.printLine(`${node.address} has joined, and every other node knows it.`);
 }
 

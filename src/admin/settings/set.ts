@@ -198,7 +198,7 @@ class SettingChange {
       name === "requirepass" &&
         changes.some(({ wanted }) => wanted.has("masterauth")) &&
         "masterauth changes too, because the nodes log in to each other as the default user.",
-      name === "cluster-bus-secret" && "The bus reconnects, which can drop Pub/Sub messages in flight.",
+      name.startsWith("cluster-bus-") && "The bus reconnects, which can drop Pub/Sub messages in flight.",
     ];
     return notes.filter((note) => note !== false);
   }

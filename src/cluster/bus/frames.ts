@@ -7,11 +7,8 @@ import type { CompactReader } from "./compact/reader.ts";
 import { FAIL, GOSSIP, LAYOUT, SIGNATURE, TYPES, UPDATE } from "./layout.ts";
 import type { BusMessage } from "./message.ts";
 import { PendingBytes } from "./pending-bytes.ts";
-import { SIGNED_MARK } from "./signed/connection.ts";
-import { FOREIGN_BUS } from "./transport.ts";
+import { foreignBusOf } from "./transport.ts";
 
-/** The first two bytes of a TLS connection. */
-const TLS_HANDSHAKE = 0x1603;
 /** Maximum frame size from a known node: enough for a 512 MB Pub/Sub message with its channel and header. */
 export const FRAME_LIMIT = 1 << 30;
 /**
@@ -103,10 +100,11 @@ function frameLength(bytes: Uint8Array, limit: number): number | Malformed | und
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   if (bytes.length < LAYOUT.length) return undefined;
   const signature = view.getUint32(LAYOUT.signature);
-  if (signature === SIGNED_MARK) return { malformed: FOREIGN_BUS.signed };
-  if (signature >>> 16 === TLS_HANDSHAKE) return { malformed: FOREIGN_BUS.tls };
   if (signature !== SIGNATURE)
-    return { malformed: "Bad message length or signature received from Cluster bus: bad signature" };
+    return {
+      malformed:
+        foreignBusOf(signature) ?? "Bad message length or signature received from Cluster bus: bad signature",
+    };
   if (bytes.length < LAYOUT.currentEpoch) return undefined;
   const length = view.getUint32(LAYOUT.length);
   if (length < LAYOUT.data)

@@ -48,9 +48,29 @@ export interface Transport {
   readonly maxUnknownPeers: number;
 }
 
+/** The next step if nodes that require a login do not accept each other. */
+export const PASSWORD_ADVICE =
+  "Nodes that require a login must share a password. Redis, Valkey and slotmesh 0.5.0 cannot prove one: " +
+  "use tls-cluster, or set 'cluster-bus-port-protected-mode no', which admits any peer";
+
 /** The reasons for rejecting a link whose peer is a cluster node with other security settings. */
 export const FOREIGN_BUS = {
   signed: "the peer uses a cluster-bus-secret, but none is configured on this node",
   otherSecret: "the peer does not know this node's cluster-bus-secret",
+  password: "the peer requires a password, but this node has none",
   tls: "the peer uses TLS, but tls-cluster is off on this node",
 };
+
+/** The first bytes of a connection that a bus secret signs, "SMb1". No unsigned frame starts with them. */
+export const SIGNED_MARK = 0x534d6231;
+/** The same for a password, "SMp1". */
+export const PASSWORD_MARK = 0x534d7031;
+/** The first two bytes of a TLS connection. */
+const TLS_HANDSHAKE = 0x1603;
+
+/** Returns the entry of FOREIGN_BUS that the first four bytes of a connection indicate. */
+export function foreignBusOf(mark: number): string | undefined {
+  if (mark === SIGNED_MARK) return FOREIGN_BUS.signed;
+  if (mark === PASSWORD_MARK) return FOREIGN_BUS.password;
+  return mark >>> 16 === TLS_HANDSHAKE ? FOREIGN_BUS.tls : undefined;
+}

@@ -14,6 +14,7 @@ import type { Log } from "../../io/serving/log.ts";
 import { byteText, fromUnicode } from "../../resp/byte-text.ts";
 import type { Field } from "../../resp/info-fields.ts";
 import { NO_PASSWORD, ReplyError, WRONG_PASSWORD } from "../../resp/errors.ts";
+import { Emitter } from "../base/emitter.ts";
 import { type ClientConnection, connectionOf } from "../connections/client.ts";
 import type { Clients } from "../connections/clients.ts";
 import { NodeAclFile } from "./acl-file.ts";
@@ -37,13 +38,18 @@ export class NodeAccessControl implements AccessControl {
   readonly denials = new DenialLog();
   readonly file: NodeAclFile;
   readonly randomHex = randomHex;
+  /** Emitted after a user is created, changed or deleted. */
+  readonly usersChanged = new Emitter();
 
   constructor(private readonly parts: AccessParts) {
     const { users, table, config, log } = parts;
     this.users = users;
     this.permissions = new PermissionCheck(table, config.number("databases"));
     this.file = new NodeAclFile(users, config, log);
-    users.onChanged = (changed) => this.#updateClients(changed);
+    users.onChanged = (changed) => {
+      this.#updateClients(changed);
+      this.usersChanged.emit();
+    };
     parts.clients.certificateUnmatched.on((client, username) =>
       this.#record(client, { reason: "tls-cert", object: "", username }),
     );

@@ -42,7 +42,9 @@ interface Pending<Request, Response> {
 
 /** True if only authenticated nodes can join the bus. Otherwise any machine could join to receive `requirepass`. */
 const mayRevealRequirepass = (config: Config): boolean =>
-  config.text("cluster-bus-secret") !== "" || config.flag("tls-cluster");
+  config.flag("cluster-bus-port-protected-mode") ||
+  config.text("cluster-bus-secret") !== "" ||
+  config.flag("tls-cluster");
 
 export class PeerConnection<Request, Response> {
   readonly #link: PeerLink;

@@ -26,10 +26,11 @@ import { machineAddresses } from "../../io/process.ts";
 import { reasonOf } from "../../io/reason.ts";
 import { hmac, isSameSecret } from "../../io/hash.ts";
 import { randomBytes, randomFraction } from "../../io/random.ts";
-import { bytesOf } from "../../resp/byte-text.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import { ClusterBus } from "../../cluster/bus/bus.ts";
 import { SignedTransport } from "../../cluster/bus/signed/transport.ts";
+import type { NodeAccessControl } from "../access/access-control.ts";
+import { busCredentialsOf, requiresPasswordProof } from "./bus-credentials.ts";
 import { BusPort, busSockets } from "./sockets.ts";
 import type { ClusterEffects } from "./effects.ts";
 import { clusterOptionsOf, OPTION_DIRECTIVES } from "./options.ts";
@@ -50,6 +51,7 @@ import type { BoundConnections } from "./bound/connections.ts";
 import type { Journals } from "./bound/journals.ts";
 
 interface ClusterParts extends SlotRoutingParts {
+  readonly acl: Pick<NodeAccessControl, "users" | "usersChanged">;
   readonly bindings: BoundConnections;
   readonly journals: Journals;
   readonly backlog: Backlog;
@@ -131,6 +133,7 @@ export class Cluster implements ClusterApi, NeededFiles {
     const transport = new SignedTransport(
       busSockets((...target) => parts.tls.connect("tls-cluster", ...target)),
       signer,
+      () => busCredentialsOf(config, parts.acl.users),
     );
     this.bus = new ClusterBus(this.#machine, transport, {
       save: (when) =>
@@ -144,10 +147,7 @@ export class Cluster implements ClusterApi, NeededFiles {
       },
     });
     this.#busPort = new BusPort(this.bus, transport);
-    config.watch("cluster-bus-secret", (secrets) => {
-      transport.secrets = secrets.map(bytesOf);
-      this.bus.renewLinks();
-    });
+    this.#watchBusCredentials();
     config.watch("cluster-link-sendbuf-limit", (bytes) => (this.bus.sendLimitBytes = bytes));
     config.onChange("cluster-solo", (isOn) => {
       const obstacle = isOn ? undefined : parts.soloDatabases.prepare();
@@ -156,6 +156,21 @@ export class Cluster implements ClusterApi, NeededFiles {
     for (const name of OPTION_DIRECTIVES) {
       config.onChange(name, () => this.bus.feed({ type: "configured", options: this.#options() }));
     }
+  }
+
+  /** Closes the links that may have proved too little. Like a client, a link outlasts a change of its password. */
+  #watchBusCredentials(): void {
+    const { acl, config } = this.parts;
+    let wasRequired = requiresPasswordProof(config, acl.users);
+    const update = (): void => {
+      const isRequired = requiresPasswordProof(config, acl.users);
+      if (isRequired && !wasRequired) this.bus.renewLinks();
+      wasRequired = isRequired;
+    };
+    acl.usersChanged.on(update);
+    for (const name of ["cluster-bus-port-protected-mode", "cluster-bus-secret", "tls-cluster"] as const)
+      config.onChange(name, update);
+    config.onChange("cluster-bus-secret", () => this.bus.renewLinks());
   }
 
   #options(): ClusterOptions {

@@ -107,6 +107,7 @@ export function createCluster(lower: LowerLayers): ClusterLayer {
   });
   const openCluster = (): Cluster =>
     new Cluster({
+      acl: lower.access.acl,
       bindings,
       journals,
       backlog,

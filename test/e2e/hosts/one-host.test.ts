@@ -23,7 +23,10 @@ async function start(args: readonly string[]): Promise<Child> {
 
 test.each([
   [[], /the user default needs no password .*, and any machine can join the cluster bus .* Pass --insecure/],
-  [["--requirepass", "secret"], /beyond loopback, but any machine can join the cluster bus/],
+  [
+    ["--requirepass", "secret", "--cluster-bus-port-protected-mode", "no"],
+    /beyond loopback, but any machine can join the cluster bus/,
+  ],
   [
     ["--requirepass", "secret", "--cluster-bus-secret", "secret", "--user", "app", "on", "nopass"],
     /beyond loopback, but the user app needs no password/,

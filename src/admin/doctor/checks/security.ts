@@ -105,7 +105,11 @@ function* checkPeers(nodes: readonly NodeFacts[]): Iterable<Draft> {
     (node) =>
       listensBeyondLoopback(node) &&
       node.settings!.get("tls-cluster") !== "yes" &&
-      !node.settings!.get("cluster-bus-secret"),
+      !node.settings!.get("cluster-bus-secret") &&
+      !(
+        node.settings!.get("cluster-bus-port-protected-mode") === "yes" &&
+        node.openUsers?.includes("default") === false
+      ),
   );
   const canSign = nodes.every(({ settings }) => settings?.has("cluster-bus-secret") ?? true);
   yield {

@@ -51,7 +51,8 @@ function* checkReachability(nodes: readonly NodeFacts[]): Iterable<Draft> {
     id: "node-suspected",
     severity: "warning",
     message: `${subject(suspected, "node", "answers", "answer")} clients, but other nodes report PFAIL or FAIL.`,
-    remedy: "Unless the node has just returned, check its bus port, cluster-bus-secret and certificate.",
+    remedy:
+      "Unless the node has just returned, check its bus port, passwords, cluster-bus-secret and certificate. Redis and Valkey cannot prove a password: see cluster-bus-port-protected-mode.",
     nodes: suspected,
   };
 }

@@ -1,5 +1,6 @@
-// An authenticated cluster bus connection (cluster-bus-secret). Each side proves that it knows the shared
-// secret without sending the secret. After this handshake, all data is sent in signed chunks, called records.
+// An authenticated cluster bus connection. Each side proves that it knows a shared secret, which is
+// cluster-bus-secret or the hash of a password, without sending the secret. After this handshake, all data is sent
+// in signed chunks, called records.
 // A record is delivered only if it was signed for this connection, direction and position. Data therefore
 // cannot be altered, dropped, replayed, reflected or taken from another connection.
 //
@@ -14,9 +15,20 @@
 // nonces, which are new for each connection. The initiator sends its proofs first, so an unauthenticated
 // client gets nothing to test guessed secrets against. Each direction has its own record key, derived from
 // the secret and the whole handshake. A record's signature also covers its sequence number.
+//
+// A node with passwords may also accept unsigned peers. Such a node opens unsigned connections, because the peer may
+// be a redis-server. A peer that demands a proof replies with the marker alone, and the next connection is signed.
 import { readUint } from "../compact/frame.ts";
 import { PendingBytes } from "../pending-bytes.ts";
-import { type BusConnection, type BusConnectionUser, FOREIGN_BUS } from "../transport.ts";
+import {
+  type BusConnection,
+  type BusConnectionUser,
+  FOREIGN_BUS,
+  foreignBusOf,
+  PASSWORD_ADVICE,
+  PASSWORD_MARK,
+  SIGNED_MARK,
+} from "../transport.ts";
 
 /** The cryptographic primitives that a signed connection needs. */
 export interface Signer {
@@ -27,10 +39,35 @@ export interface Signer {
   randomBytes(count: number): Uint8Array;
 }
 
-/** The first bytes of a signed connection, "SMb1". No unsigned frame starts with them. */
-export const SIGNED_MARK = 0x534d6231;
+export interface BusCredentials {
+  readonly kind: keyof typeof SCHEMES;
+  /** The preferred one first. Without any, no peer is accepted. */
+  readonly secrets: readonly Uint8Array[];
+  /** True if the connection is signed only if the peer asks for that. */
+  readonly isOptional: boolean;
+}
+
 /** A node has one secret, or two during a rotation. */
 export const MAX_SECRETS = 2;
+
+/** The number of the initiator's proofs is fixed. The texts are the reasons for refusing a link. */
+const SCHEMES = {
+  secret: {
+    mark: SIGNED_MARK,
+    proofCount: MAX_SECRETS,
+    unsigned: "the peer does not sign its messages: it is a redis-server or has no cluster-bus-secret",
+    wrongProof: FOREIGN_BUS.otherSecret,
+    closed:
+      "the peer closed the connection during authentication; check that both nodes have the same cluster-bus-secret",
+  },
+  password: {
+    mark: PASSWORD_MARK,
+    proofCount: 8,
+    unsigned: `this node requires a login, and the peer proves no password. ${PASSWORD_ADVICE}`,
+    wrongProof: `the peer does not know the password of an administrator of this node. ${PASSWORD_ADVICE}`,
+    closed: `the peer closed the connection during authentication. ${PASSWORD_ADVICE}`,
+  },
+};
 
 const MARK_BYTES = 4;
 const NONCE_BYTES = 16;
@@ -49,6 +86,8 @@ const KEY = 2;
 
 const NOTHING: Uint8Array = new Uint8Array(0);
 
+const markBytes = (mark: number): Uint8Array => Uint8Array.of(mark >>> 24, mark >>> 16, mark >>> 8, mark);
+
 interface Direction {
   key: Uint8Array;
   /** Number of records signed so far, which is the next sequence number. */
@@ -57,7 +96,11 @@ interface Direction {
 
 export class SignedConnection implements BusConnection, BusConnectionUser {
   handler: BusConnectionUser | undefined;
-  #stage: "greeting" | "proof" | "records" | "over" = "greeting";
+  /** Called if the peer refuses this unsigned connection, but would accept a signed one. */
+  onProofDemanded: (() => void) | undefined;
+  /** In the stage `offer`, this node has opened an unsigned connection, and the peer has not replied yet. */
+  #stage: "greeting" | "proof" | "records" | "offer" | "unsigned" | "over" = "greeting";
+  readonly #scheme: (typeof SCHEMES)["secret"];
   readonly #pending = new PendingBytes();
   /** The handshake messages of both sides, in order. */
   readonly #transcript: Uint8Array[] = [];
@@ -68,17 +111,16 @@ export class SignedConnection implements BusConnection, BusConnectionUser {
   readonly #out: Direction = { key: NOTHING, count: 0 };
   readonly #in: Direction = { key: NOTHING, count: 0 };
 
-  /**
-   * @param isInitiator true if this node opened the connection
-   * @param secrets this node's secrets, the preferred one first
-   */
+  /** @param isInitiator true if this node opened the connection */
   constructor(
     private readonly connection: BusConnection,
     private readonly isInitiator: boolean,
-    private readonly secrets: readonly Uint8Array[],
+    private readonly credentials: BusCredentials,
     private readonly signer: Signer,
   ) {
-    if (isInitiator) this.#greet();
+    this.#scheme = SCHEMES[credentials.kind];
+    if (isInitiator && credentials.isOptional) this.#stage = "offer";
+    else if (isInitiator) this.#greet();
   }
 
   get localAddress(): string {
@@ -98,6 +140,7 @@ export class SignedConnection implements BusConnection, BusConnectionUser {
   }
 
   send(bytes: Uint8Array): void {
+    if (this.#stage === "offer" || this.#stage === "unsigned") return this.connection.send(bytes);
     if (this.#stage !== "records") {
       this.#unsent.push(bytes);
       return;
@@ -128,14 +171,13 @@ export class SignedConnection implements BusConnection, BusConnectionUser {
   closed(): void {
     // A peer that rejects the handshake closes the connection without giving a reason.
     if (this.isInitiator && (this.#stage === "greeting" || this.#stage === "proof"))
-      this.#refuse(
-        "the peer closed the connection during authentication; check that both nodes have the same cluster-bus-secret",
-      );
+      this.#refuse(this.#scheme.closed);
     this.#stage = "over";
     this.handler?.closed();
   }
 
   received(chunk: Uint8Array): void {
+    if (this.#stage === "unsigned") return this.handler?.received(chunk);
     this.#pending.add(chunk);
     while (this.#read());
   }
@@ -152,6 +194,9 @@ export class SignedConnection implements BusConnection, BusConnectionUser {
         return this.#readProof();
       case "records":
         return this.#readRecord();
+      case "offer":
+        return this.#readOfferReply();
+      case "unsigned":
       case "over":
         return false;
       default:
@@ -161,7 +206,7 @@ export class SignedConnection implements BusConnection, BusConnectionUser {
 
   #greet(): void {
     const greeting = new Uint8Array(MARK_BYTES + NONCE_BYTES);
-    new DataView(greeting.buffer).setUint32(0, SIGNED_MARK);
+    greeting.set(markBytes(this.#scheme.mark));
     greeting.set(this.signer.randomBytes(NONCE_BYTES), MARK_BYTES);
     this.#sendHandshake(greeting);
   }
@@ -171,19 +216,51 @@ export class SignedConnection implements BusConnection, BusConnectionUser {
     this.connection.send(message);
   }
 
+  /** Returns the first bytes from the peer without consuming them, or undefined if too few have arrived. */
+  #peekMark(): number | undefined {
+    const pending = this.#pending;
+    if (pending.length >= MARK_BYTES) return readUint(pending.bytes, pending.start, MARK_BYTES);
+    pending.keep();
+    return undefined;
+  }
+
+  #readOfferReply(): false {
+    const mark = this.#peekMark();
+    if (mark === undefined) return false;
+    if (mark !== this.#scheme.mark) return this.#continueUnsigned();
+    this.onProofDemanded?.();
+    this.close();
+    return false;
+  }
+
+  #continueUnsigned(): false {
+    this.#open("unsigned");
+    this.handler?.received(this.#pending.take(this.#pending.length)!);
+    return false;
+  }
+
   #readGreeting(): boolean {
+    const mark = this.#peekMark();
+    if (mark === undefined) return false;
+    if (mark !== this.#scheme.mark)
+      return this.credentials.isOptional ? this.#continueUnsigned() : this.#refuseMark(mark);
     const greeting = this.#pending.take(MARK_BYTES + NONCE_BYTES);
     if (greeting === undefined) return false;
-    if (readUint(greeting, 0, MARK_BYTES) !== SIGNED_MARK)
-      return this.#refuse(
-        "the peer does not sign its messages: it is a redis-server or has no cluster-bus-secret",
-      );
     this.#transcript.push(greeting.slice());
     this.#stage = "proof";
-    if (this.isInitiator)
-      this.#prove(Array.from({ length: MAX_SECRETS }, (_, i) => this.secrets[i] ?? this.secrets[0]!));
+    const { secrets } = this.credentials;
+    // Random padding hides the number of secrets.
+    const secretAt = (i: number): Uint8Array => secrets[i] ?? this.signer.randomBytes(NONCE_BYTES);
+    if (this.isInitiator) this.#prove(Array.from({ length: this.#scheme.proofCount }, (_, i) => secretAt(i)));
     else this.#greet();
     return true;
+  }
+
+  #refuseMark(mark: number): false {
+    if (this.credentials.kind === "secret") return this.#refuse(this.#scheme.unsigned);
+    const foreign = foreignBusOf(mark);
+    if (foreign === undefined && !this.isInitiator) this.connection.send(markBytes(PASSWORD_MARK));
+    return this.#refuse(foreign ?? this.#scheme.unsigned);
   }
 
   #prove(secrets: readonly Uint8Array[]): void {
@@ -198,23 +275,27 @@ export class SignedConnection implements BusConnection, BusConnectionUser {
   }
 
   #readProof(): boolean {
-    const proofs = this.#pending.take(SIGNATURE_BYTES * (this.isInitiator ? 1 : MAX_SECRETS));
+    const proofs = this.#pending.take(SIGNATURE_BYTES * (this.isInitiator ? 1 : this.#scheme.proofCount));
     if (proofs === undefined) return false;
-    const secret = this.secrets.find((known) => {
+    const secret = this.credentials.secrets.find((known) => {
       const expected = this.#proof(known, !this.isInitiator);
       for (let at = 0; at < proofs.length; at += SIGNATURE_BYTES)
         if (this.signer.isSame(proofs.subarray(at, at + SIGNATURE_BYTES), expected)) return true;
       return false;
     });
-    if (secret === undefined) return this.#refuse(FOREIGN_BUS.otherSecret);
+    if (secret === undefined) return this.#refuse(this.#scheme.wrongProof);
     this.#transcript.push(proofs.slice());
     if (!this.isInitiator) this.#prove([secret]);
     this.#out.key = this.#derive(secret, KEY, this.isInitiator);
     this.#in.key = this.#derive(secret, KEY, !this.isInitiator);
-    this.#stage = "records";
+    this.#open("records");
+    return true;
+  }
+
+  #open(stage: "records" | "unsigned"): void {
+    this.#stage = stage;
     for (const bytes of this.#unsent.splice(0)) this.send(bytes);
     if (this.#isFinishing) this.finish();
-    return true;
   }
 
   #readRecord(): boolean {

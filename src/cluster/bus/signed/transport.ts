@@ -1,15 +1,17 @@
-// A transport wrapper that signs new cluster bus connections (see connection.ts) if cluster-bus-secret is
-// set, and leaves them unchanged otherwise.
+// A transport wrapper that signs new cluster bus connections (see connection.ts) if the node has secrets, and leaves
+// them unchanged otherwise.
 import type { BusConnection, BusConnectionUser, Transport } from "../transport.ts";
-import { SignedConnection, type Signer } from "./connection.ts";
+import { type BusCredentials, SignedConnection, type Signer } from "./connection.ts";
 
 export class SignedTransport implements Transport {
-  /** The secrets for new connections; empty = no signing. */
-  secrets: readonly Uint8Array[] = [];
+  /** The peers that have refused the last unsigned connection, as `ip:port`. */
+  readonly #demandingPeers = new Set<string>();
 
+  /** @param credentials returns the credentials for a new connection, or undefined for no signing */
   constructor(
     private readonly inner: Transport,
     private readonly signer: Signer,
+    private readonly credentials: () => BusCredentials | undefined,
   ) {}
 
   nowMs(): number {
@@ -30,8 +32,13 @@ export class SignedTransport implements Transport {
 
   connect(...[ip, port, done]: Parameters<Transport["connect"]>): void {
     this.inner.connect(ip, port, (connection, isRefused) => {
-      if (connection === undefined || this.secrets.length === 0) return done(connection, isRefused);
-      done((connection.handler = new SignedConnection(connection, true, this.secrets, this.signer)));
+      const credentials = connection && this.credentials();
+      if (connection === undefined || credentials === undefined) return done(connection, isRefused);
+      const address = `${ip}:${port}`;
+      const isOptional = credentials.isOptional && !this.#demandingPeers.delete(address);
+      const signed = new SignedConnection(connection, true, { ...credentials, isOptional }, this.signer);
+      signed.onProofDemanded = () => void this.#demandingPeers.add(address);
+      done((connection.handler = signed));
     });
   }
 
@@ -44,8 +51,9 @@ export class SignedTransport implements Transport {
     connection: BusConnection,
     accept: (connection: BusConnection) => BusConnectionUser,
   ): BusConnectionUser {
-    if (this.secrets.length === 0) return accept(connection);
-    const signed = new SignedConnection(connection, false, this.secrets, this.signer);
+    const credentials = this.credentials();
+    if (credentials === undefined) return accept(connection);
+    const signed = new SignedConnection(connection, false, credentials, this.signer);
     signed.handler = accept(signed);
     return signed;
   }

@@ -3,7 +3,7 @@
 // that each have a length and a signature.
 import { Buffer } from "node:buffer";
 import { expect, test } from "bun:test";
-import { SignedConnection } from "../../../../src/cluster/bus/signed/connection.ts";
+import { type BusCredentials, SignedConnection } from "../../../../src/cluster/bus/signed/connection.ts";
 import type { BusConnection, BusConnectionUser } from "../../../../src/cluster/bus/transport.ts";
 import { hmac, isSameSecret } from "../../../../src/io/hash.ts";
 import { randomBytes } from "../../../../src/io/random.ts";
@@ -25,9 +25,9 @@ class End implements BusConnection, BusConnectionUser {
   reason: string | undefined;
   readonly signed: SignedConnection;
 
-  constructor(isOutbound: boolean, ...secrets: readonly string[]) {
+  constructor(isOutbound: boolean, secrets: readonly string[], kind: BusCredentials["kind"] = "secret") {
     const keys = secrets.map((secret) => Buffer.from(secret));
-    this.signed = new SignedConnection(this, isOutbound, keys, signer);
+    this.signed = new SignedConnection(this, isOutbound, { kind, secrets: keys, isOptional: false }, signer);
     this.signed.handler = this;
   }
 
@@ -82,7 +82,7 @@ function exchange(ends: readonly [End, End], middle = honest): void {
 }
 
 function pair(ours: readonly string[] = ["secret"], theirs = ours): [End, End] {
-  return [new End(true, ...ours), new End(false, ...theirs)];
+  return [new End(true, ours), new End(false, theirs)];
 }
 
 /** Returns two ends that have completed authentication. */
@@ -195,8 +195,8 @@ test("data reflected back to its sender is rejected", () => {
   a.signed.received(a.take());
   expect([a.receivedText, a.isClosed]).toEqual(["", true]);
   for (const isOutbound of [true, false]) {
-    const alone = new End(isOutbound, "secret");
-    if (!isOutbound) alone.signed.received(new End(true, "secret").take());
+    const alone = new End(isOutbound, ["secret"]);
+    if (!isOutbound) alone.signed.received(new End(true, ["secret"]).take());
     for (let bytes = alone.take(); bytes.length > 0; bytes = alone.take()) alone.signed.received(bytes);
     expect(alone.receivedText).toBe("");
     expect(alone.reason ?? "it waits for more").toBe(
@@ -214,7 +214,7 @@ test("recorded traffic cannot be replayed or injected into another connection", 
     return [bytes];
   });
   expect(b.receivedText).toBe("1");
-  const again = new End(false, "secret");
+  const again = new End(false, ["secret"]);
   for (const bytes of recording) again.signed.received(bytes);
   expect([again.receivedText, again.reason]).toEqual([
     "",
@@ -234,7 +234,7 @@ test("a peer with a different secret or without signatures receives no data", ()
   expect(ends[1].reason).toBe("the peer does not know this node's cluster-bus-secret");
   ends[0].signed.closed();
   expect(ends[0].reason).toContain("the peer closed the connection during authentication");
-  const open = new End(false, "secret");
+  const open = new End(false, ["secret"]);
   open.signed.received(Buffer.from("RCmb".padEnd(2256)));
   expect(open.reason).toContain("a redis-server or has no cluster-bus-secret");
   expect(open.take().length).toBe(0);
@@ -256,4 +256,17 @@ test("the secret can be rotated node by node, through a stage with both secrets"
       expect(ends[1].receivedText).toBe(Math.abs(i - j) < 2 ? "1" : "");
     }
   }
+});
+
+test("a peer with a wrong password receives only a nonce, and an unsigned peer only the marker", () => {
+  const [guesser, server] = [new End(true, ["guess"], "password"), new End(false, ["secret"], "password")];
+  let byteCount = 0;
+  exchange([guesser, server], (bytes, from) => {
+    if (from === server) byteCount += bytes.length;
+    return [bytes];
+  });
+  expect([byteCount, server.isClosed]).toEqual([4 + 16, true]);
+  const other = new End(false, ["secret"], "password");
+  other.signed.received(Buffer.from("RCmb"));
+  expect([other.take().toString(), other.receivedText, other.isClosed]).toEqual(["SMp1", "", true]);
 });

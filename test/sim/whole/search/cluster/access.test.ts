@@ -85,12 +85,12 @@ scenario("nodes log in with requirepass only if the bus authenticates them", asy
   const cluster = await startCluster(sim);
   const [master] = mastersOf(cluster);
   await writeDocuments(cluster);
-  await runOnAll(cluster, "CONFIG SET requirepass secret");
+  await runOnAll(cluster, "CONFIG SET requirepass secret cluster-bus-port-protected-mode no");
   const admin = await logIn(master, "secret");
   expect(await admin.call(...CREATE.split(" "))).toMatch(
     /^-ERR node .* denies access .*NOAUTH.* set masterauth/,
   );
-  await runOnAll(cluster, "CONFIG SET cluster-bus-secret a-secret-of-sufficient-length");
+  await runOnAll(cluster, "CONFIG SET cluster-bus-port-protected-mode yes");
   await cluster.untilHealthy();
   await admin.must(...CREATE.split(" "));
   expect(keysOf(await admin.must(...SEARCH.split(" ")))).toEqual(ALL);
