@@ -97,7 +97,10 @@ function hookParent(secure: Socket): void {
   Object.defineProperty(secure, "_parent", {
     configurable: true,
     get: () => parent,
-    set: (value: unknown) => watchUpgrade(secure, (parent = value)),
+    set(value: unknown) {
+      parent = value;
+      watchUpgrade(secure, value);
+    },
   });
 }
 
