@@ -43,10 +43,11 @@ export class PoolReader {
       if (fields.has(name) && !fields.has(needed)) fields.refuse(name, `'${name}' requires '${needed}'`);
     if (fields.has("redis_user") && fields.text("redis_auth") === "")
       fields.refuse("redis_user", "'redis_user' requires 'redis_auth'");
+    const listen = this.#listen();
     const tls = readTls(fields);
     return {
       name: fields.name,
-      listen: this.#listen(),
+      listen,
       spread: {
         hash: fields.oneOf("hash", HASH_NAMES),
         distribution: fields.oneOf("distribution", DISTRIBUTIONS),

@@ -4,6 +4,7 @@ import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import { readReply } from "../../resp/reply-reader.ts";
 import { hasKeptSlot, type OwnSlots } from "../routing/slot-scan.ts";
+import { uncheckedError } from "../upstream/process-check.ts";
 import type { ShardSet } from "../upstream/shard-set.ts";
 import type { ProxyShard } from "../upstream/shard.ts";
 import { fetchOwnSlots, query } from "./scanning.ts";
@@ -51,7 +52,7 @@ export async function takeCensus(set: ShardSet): Promise<Census | undefined> {
     reports = await Promise.all(masters.map(reportOf));
   } catch (error) {
     if (!(error instanceof ReplyError) || !DENIED.test(error.message)) throw error;
-    return { shards: masters, isCurrent: async () => true };
+    throw uncheckedError("CLUSTER NODES and CLUSTER COUNTKEYSINSLOT", "a moving slot");
   }
   if (!hasOneOwnerPerSlot(set, reports)) return undefined;
   const targets = reports.flatMap(({ migrating }) =>

@@ -18,6 +18,12 @@ const UPTIME_PRECISION_MS = 1000;
 /** The `connectionCount` of each link at its last check. */
 const checkedConnections = new WeakMap<ShardLink, number>();
 
+/** The error for a request whose answer could be incomplete, because a shard refuses the commands that would show it. */
+export const uncheckedError = (commands: string, change: string): ReplyError =>
+  new ReplyError(
+    `ERR this command could miss keys after ${change}: allow the user of the shards to run ${commands}, or accept that with 'refuse_partial: false'`,
+  );
+
 /**
  * Call after a reply on the link. Updates the shard's `runId`, with one query per connection. The slots of a restarted
  * cluster node count as moved. Rejects with a ReplyError if the shard is unavailable.
@@ -27,6 +33,7 @@ export async function checkProcess(set: ShardSet, shard: ProxyShard, link: Shard
   if (checkedConnections.get(link) === connectionCount) return;
   const reply = await sendRequest(shard.link(DEFAULT_PROFILE, 0), INFO_SERVER);
   if (isError(reply) && !DENIED.test(errorText(reply))) throw new ReplyError(errorText(reply));
+  if (isError(reply) && set.settings.refusesPartial) throw uncheckedError("INFO", "a restart");
   checkedConnections.set(link, connectionCount);
   const info = infoFields(byteText(reply));
   const runId = info.get("run_id");

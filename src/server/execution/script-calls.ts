@@ -123,6 +123,11 @@ export class ScriptCalls {
     this.#permissions = permissionsOf(this.parts, client, flags, isReadOnly);
   }
 
+  /** To be called before `begin`, with the position of the script's keys among its arguments. */
+  declareKeys(client: ClientConnection, keysAt: number, keyCount: number): void {
+    this.#partialCalls.begin(client, keysAt, keyCount);
+  }
+
   /** @param allowsDirect false if the caller must see each call */
   begin(client: ClientConnection, allowsDirect: boolean): void {
     const { requests } = this.parts;

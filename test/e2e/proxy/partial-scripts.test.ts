@@ -188,3 +188,22 @@ test("independent shards refuse what the pool's hash tag does not confine", asyn
   for (const settings of [{ servers: servers.slice(1) }, { refuse_partial: false }])
     expect(await run(await open(settings), "DBSIZE")).toBeNumber();
 });
+
+test("independent shards refuse an undeclared key that may belong to another shard", async () => {
+  await using first = await startServer();
+  await using second = await startServer();
+  const servers = [first, second].map(({ port }) => `127.0.0.1:${port}:1`);
+  // The second call of a command takes another path than the first.
+  const script = "redis.call('SET', KEYS[1], 1) return redis.call('SET', ARGV[1], 1)";
+  const isRefused = async (settings: object, keys: readonly string[]): Promise<boolean[]> => {
+    const client = await (await startInProcessProxy(scope, { servers, ...settings })).connect();
+    const replies = await Promise.all(keys.map((key) => client.ask("EVAL", script, 1, "{a}", key)));
+    return replies.map((reply) => String(reply).includes("this key may belong to another"));
+  };
+  const keys = ["{a}", "{a}1", "{b}"];
+  expect(await isRefused({ hash_tag: "{}" }, keys)).toEqual([false, false, true]);
+  expect(await isRefused({}, keys)).toEqual([false, true, true]);
+  for (const server of [first, second]) expect(await server.command("EXISTS", "{b}")).toBe(0);
+  for (const settings of [{ servers: servers.slice(1) }, { refuse_partial: false }])
+    expect(await isRefused(settings, keys)).toEqual([false, false, false]);
+});

@@ -101,14 +101,15 @@ export class DirectCalls {
     const { u32 } = memory;
     u32[MODE] = selector?.keys.allowsAll === false ? CALLS_BY_PATTERN : CALLS_OPEN;
     u32[STATE_CALL_GATES >> 2] = ((client.closedGates | gates.closed) & ~IGNORED_GATES) | refusedGates;
-    u32[STATE_CALL_SLOT >> 2] = router.bindsKeys && pinnedSlot === undefined ? slot : NO_SLOT;
+    u32[STATE_CALL_SLOT >> 2] =
+      (router.bindsKeys && pinnedSlot === undefined) || client.sharding === "tag" ? slot : NO_SLOT;
     u32[STATE_CALL_LOGGED >> 2] = changes.isLogged ? 1 : 0;
     u32[STATE_CALL_REPLY_BYTES >> 2] = Math.max(0, Math.min(MAX_DIRECT_REPLY_BYTES, observer.largeBytes - 1));
   }
 
-  #isUnobserved({ isMaster, replyProtocol, tracking }: ClientConnection): boolean {
+  #isUnobserved({ isMaster, replyProtocol, sharding, tracking }: ClientConnection): boolean {
     const { observer } = this.parts;
-    if (isMaster || replyProtocol !== 2 || tracking !== undefined) return false;
+    if (isMaster || replyProtocol !== 2 || tracking !== undefined || sharding === "key") return false;
     return !observer.isTimingEachCall && !observer.hasMonitors && observer.hotKeys === undefined;
   }
 

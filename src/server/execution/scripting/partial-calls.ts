@@ -1,6 +1,7 @@
 // Refuses the commands of a script that would see this node's keys, although its client expects those of all shards.
 // This applies only to the connections that are marked as sharded (resp/sharded-connection.ts).
 import { readOptions } from "../../../commands/generic/scan.ts";
+import { findKeys, KeyPositions } from "../../../commands/getkeys.ts";
 import { coversKeyspace } from "../../../commands/row.ts";
 import { hasFixedSlot, readPattern } from "../../../commands/sort/pattern.ts";
 import { readSort } from "../../../commands/sort/request.ts";
@@ -14,17 +15,49 @@ interface PartialCallParts extends Parts<"args" | "config" | "keys" | "table"> {
   readonly router: Router;
 }
 
+const FOREIGN_KEY =
+  "ERR a script runs on one shard, and this key may belong to another: pass the key in KEYS, or set 'refuse_partial: false' in the proxy";
+
 const isSort = ({ fullName }: Row): boolean => fullName === "sort" || fullName === "sort_ro";
 const isInfo = ({ fullName }: Row): boolean => fullName === "info";
 
 export class PartialCalls {
   /** By command id: 1 if the command can use keys that it does not name. */
   readonly #isSuspect: Uint8Array;
+  readonly #found = new KeyPositions();
+  /** On an independent shard, `#groupOf` each key that the running script has declared. */
+  #declared: ReadonlySet<string | number> | undefined;
 
   constructor(private readonly parts: PartialCallParts) {
     this.#isSuspect = Uint8Array.from(parts.table.rows, (row) =>
       coversKeyspace(row.command) || row.command.coversCluster === true || isSort(row) || isInfo(row) ? 1 : 0,
     );
+  }
+
+  /** Call while the argv table has the script's request. */
+  begin(client: ClientConnection, keysAt: number, keyCount: number): void {
+    const isIndependent = client.sharding === "tag" || client.sharding === "key";
+    this.#declared =
+      isIndependent && this.parts.config.flag("refuse-partial")
+        ? new Set(Array.from({ length: keyCount }, (_, i) => this.#groupOf(client, keysAt + i)))
+        : undefined;
+  }
+
+  /** Returns a value that two keys share only if the proxy assigns them to the same shard. */
+  #groupOf({ sharding }: ClientConnection, index: number): string | number {
+    const { args, keys } = this.parts;
+    return sharding === "tag" ? keys.slotOf(args.at(index)) : args.latin1(index);
+  }
+
+  /** An independent shard does not know which keys are its own, except for those by which the script was routed. */
+  #hasForeignKey(client: ClientConnection, id: number): boolean {
+    const [declared, found] = [this.#declared, this.#found];
+    if (declared === undefined) return false;
+    findKeys(this.parts.table, id, this.parts.args, found);
+    for (let n = 0; n < found.count; n++)
+      if (!found.flags(n).includes("not_key") && !declared.has(this.#groupOf(client, found.position(n))))
+        return true;
+    return false;
   }
 
   /**
@@ -33,6 +66,7 @@ export class PartialCalls {
    */
   refusal(client: ClientConnection, id: number, scriptSlot: number): string | undefined {
     const { sharding } = client;
+    if (this.#hasForeignKey(client, id)) return FOREIGN_KEY;
     if (sharding === undefined || sharding === "unchecked" || this.#isSuspect[id] === 0) return undefined;
     const { args, config, keys, router, table } = this.parts;
     const row = table.rows[id]!;

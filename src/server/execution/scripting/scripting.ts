@@ -213,6 +213,7 @@ export class NodeScripting implements Scripting, ScriptHost {
     const client = connectionOf(ctx.client);
     const { calls } = this;
     calls.authorize(client, code.flags, isReadOnly);
+    calls.declareKeys(client, KEYS_AT, keyCount);
     const replyAt = replies.length;
     const { writtenBytes } = client;
     if (client.tracking !== undefined && this.parts.config.compatVersion === "7.0")

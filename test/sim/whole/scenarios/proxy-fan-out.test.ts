@@ -48,3 +48,18 @@ scenario("the commands cover the target of an open slot, although it owns no slo
   await client.must("FLUSHDB");
   expect(await target.must("DBSIZE")).toBe(0);
 });
+
+scenario("a command for all keys fails if the proxy may not check that its answer is whole", async (sim) => {
+  const { cluster, proxy } = await startBoth(sim, { fan_out: true });
+  const allow = (...rules: string[]): Promise<unknown> =>
+    Promise.all(cluster.servers.map((server) => server.must("ACL", "SETUSER", "default", ...rules)));
+  const client = await proxy.connect();
+  await allow("-cluster|nodes");
+  expect(await client.call("KEYS", "*")).toMatch(/^-ERR .* to run CLUSTER NODES/);
+  await allow("+@all", "-info");
+  expect(await client.call("SCAN", 0)).toMatch(/^-ERR .* to run INFO/);
+  await proxy.configure({ fan_out: true, refuse_partial: false });
+  expect(await client.must("SCAN", 0)).toHaveLength(2);
+  await allow("-cluster|nodes");
+  expect(await client.must("KEYS", "*")).toEqual([]);
+});
