@@ -68,7 +68,7 @@ import type { Answer, ClusterRequest } from "./requests/request.ts";
 import { replicateFromMaster } from "./roles.ts";
 import { RouteTable } from "./route.ts";
 import { slotsIn } from "./bus/slot-bitmap.ts";
-import { isAlone, settleSlotsWithKeys, settleWhenDue } from "./solo.ts";
+import { endSolo, isAlone, settleSlotsWithKeys, settleWhenDue } from "./solo.ts";
 import {
   noteReplicatedImports,
   noteResync,
@@ -270,6 +270,7 @@ class Machine implements ClusterMachine {
         const changesMasterPort = event.options.replicatesOverTls !== state.options.replicatesOverTls;
         if (state.options.writeAcks > 0 && event.options.writeAcks === 0) endRecovery(step);
         state.configure(event.options);
+        if (!event.options.solo) endSolo(step);
         this.#updateDurabilityId();
         for (const link of state.links.values())
           if (attributesForRemoved(state, link) !== undefined) sendHeartbeat(step, link, "pong", undefined);

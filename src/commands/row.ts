@@ -238,6 +238,8 @@ export interface Command {
    * the key, and while the key is being migrated or prepared.
    */
   readonly rewritesKey?: true;
+  /** What a replica needs in order to apply the write, and Redis 7.0 lacks. A module's write needs the module's type. */
+  readonly replicaFeature?: ReplicaFeature;
   /** The command moves keys to another server (MIGRATE). */
   readonly migratesKeys?: true;
   /**
@@ -282,3 +284,6 @@ export function coversKeyspace(command: Command): boolean {
   const usesData = flags.includes("readonly") || flags.includes("write");
   return usesData && keys.length === 0 && (policyOf(command, "request") !== undefined || name === "swapdb");
 }
+
+/** See server/replication/replica-features.ts. */
+export type ReplicaFeature = "nack" | "producers" | "fieldExpiry" | "hsetex" | "keyLocking";

@@ -233,6 +233,8 @@ export class Config implements Configuration {
     this.#settings.set(name, setting);
     this.loaded.add(name);
     if (name === "requirepass") this.loadedPasswords.push(setting.text);
+    if (name === "cluster-enabled" && !this.loaded.has("cluster-solo"))
+      this.record("cluster-solo", [this.#isDeclaredMember ? "no" : "yes"]);
     // Without an `appendonly` line, `save ""` asks for a node without data files.
     if (name === "save" && !this.loaded.has("appendonly") && !this.isSentinel)
       this.record("appendonly", [setting.text === "" ? "no" : "yes"]);
@@ -311,6 +313,11 @@ export class Config implements Configuration {
 
   get busPort(): number {
     return this.number("cluster-port") || this.clusterPort + BUS_OFFSET;
+  }
+
+  /** An explicit `cluster-enabled yes` turns solo mode off: a member that has lost its files must accept no keys. */
+  get #isDeclaredMember(): boolean {
+    return this.flag("cluster-enabled") && this.loaded.has("cluster-enabled");
   }
 
   get isClusterByDefault(): boolean {
@@ -477,6 +484,7 @@ export class Config implements Configuration {
   isDefault(name: Name): boolean {
     // Beside `save ""`, a file needs an `appendonly` line to keep the AOF.
     if (name === "appendonly" && this.text("save") === "") return false;
+    if (name === "cluster-solo") return this.flag(name) !== this.#isDeclaredMember;
     const text = this.text(name);
     return text === defaultOf(name).text && text === (this.#modeDefaults.get(name) ?? text);
   }

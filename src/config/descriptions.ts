@@ -183,7 +183,8 @@ export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
   replicaof: "host and port of the master to replicate; not allowed in cluster mode",
   masterauth: "password for authenticating to the master",
   masteruser: "user name for authenticating to the master",
-  "replica-serve-stale-data": "serve possibly stale data while the link to the master is down",
+  "replica-serve-stale-data":
+    "serve possibly stale data while the link to the master is down; if set explicitly, also before the first sync",
   "replica-read-only": "reject writes from clients on a replica",
   "replica-priority": "Sentinel promotes replicas with a lower value first; 0 = never promote this replica",
   "replica-announced": "let Sentinel list this replica to clients",
@@ -193,6 +194,7 @@ export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
   "replica-ignore-maxmemory": "do not evict keys on a replica; the master propagates its evictions",
   "replica-ignore-disk-write-errors":
     "a replica keeps applying the replication stream after a disk write error",
+  "repl-check-commands": "refuse a write that a connected Redis or Valkey replica may skip",
   "repl-timeout": "seconds without traffic after which a replication link is closed",
   "repl-ping-replica-period": "interval in seconds between the PINGs that a master sends to its replicas",
   "repl-backlog-size": "size of the replication backlog, which allows a partial resync after a disconnection",
@@ -209,13 +211,12 @@ export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
   "min-replicas-to-write": "reject writes if fewer replicas than this are online; 0 = disabled",
   "min-replicas-max-lag":
     "maximum seconds since a replica's last acknowledgement for it to count towards min-replicas-to-write",
-  "propagation-error-behavior":
-    "a replica logs and skips most commands that fail; after an unknown command, it requests a full sync",
+  "propagation-error-behavior": "after a command that fails or is unknown, a replica requests a full sync",
 
   "cluster-enabled": "run in cluster mode",
   "cluster-host-state": "set by `slotmesh host`, which shares its state with the other hosts through it",
   "cluster-solo":
-    "let a node without peers or slots serve all keys and databases, including cross-slot commands",
+    "let a node without peers or slots serve all keys and databases. An explicit `cluster-enabled yes` makes the default `no`",
   "cluster-pinned-databases":
     "offer the databases from 1 up in a cluster, each whole on one shard; set it on all nodes",
   "cluster-config-file": "file in which the node saves the cluster state",

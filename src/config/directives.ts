@@ -306,6 +306,7 @@ const replication = {
   "replica-lazy-flush": no(alias("slave-lazy-flush")),
   "replica-ignore-maxmemory": yes(alias("slave-ignore-maxmemory")),
   "replica-ignore-disk-write-errors": no(IGNORED),
+  "repl-check-commands": yes({ hidden: "row", omitsDefault: true }),
   "repl-timeout": count(60, 1, INT_MAX),
   "repl-ping-replica-period": count(10, 1, INT_MAX, alias("repl-ping-slave-period")),
   "repl-backlog-size": row(memory({ min: 1, atLeast: 16384 }), "1mb"),

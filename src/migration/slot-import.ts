@@ -13,7 +13,7 @@
 //   transferring  the source has paused the slots and sent TAKE
 //
 // Before the target replies to a MARK, it waits for three things. First, its own replicas must catch up, so
-// that a promoted replica has the imported keys, and so must its AOF. Second, the target and a replica must index
+// that a promoted replica has the imported keys, and so must its files. Second, the target and a replica must index
 // the keys for search. Third, the masters must vote for the epoch of the ownership transfer. The source pauses the
 // slots only after the reply, so none of these waits delays a client.
 import { invariant, stepChecks } from "../resp/invariant.ts";
@@ -38,7 +38,7 @@ export type ImportEvent =
   | { readonly type: "reserved"; readonly epoch: number | undefined }
   /**
    * The wait for the replicas timed out, but `cluster-write-acks` requires more replicas to have the data, or
-   * the AOF does not have it yet.
+   * the target's files do not have it yet.
    */
   | { readonly type: "lagging" }
   /**

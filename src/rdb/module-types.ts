@@ -11,6 +11,8 @@ export interface ModuleType {
   readonly module: string;
   /** A command that needs arguments, and that only a server with the type has. */
   readonly probe: string;
+  /** The start of the lowercase names of the type's commands, among the commands of modules. */
+  readonly commandPrefix: string;
   /** The `REPLCONF capa` argument with which a slotmesh replica announces the type. */
   readonly capability: string;
 }
@@ -23,6 +25,7 @@ export const JSON_TYPE: ModuleType = {
   noun: "JSON document",
   module: "RedisJSON",
   probe: "JSON.GET",
+  commandPrefix: "json.",
   capability: JSON_AND_BLOOM,
 };
 
@@ -32,6 +35,7 @@ export const BLOOM_TYPE: ModuleType = {
   module: "RedisBloom",
   // valkey-bloom has most BF commands, but not this one, and its values have another type.
   probe: "BF.SCANDUMP",
+  commandPrefix: "bf.",
   capability: JSON_AND_BLOOM,
 };
 
@@ -41,6 +45,7 @@ export const SERIES_TYPE: ModuleType = {
   plural: "time series",
   module: "RedisTimeSeries",
   probe: "TS.INFO",
+  commandPrefix: "ts.",
   capability: SERIES_AND_SKETCHES,
 };
 
@@ -49,6 +54,7 @@ export const CUCKOO_TYPE: ModuleType = {
   noun: "cuckoo filter",
   module: "RedisBloom",
   probe: "CF.SCANDUMP",
+  commandPrefix: "cf.",
   capability: SERIES_AND_SKETCHES,
 };
 
@@ -58,6 +64,7 @@ export const COUNT_MIN_TYPE: ModuleType = {
   plural: "count-min sketches",
   module: "RedisBloom",
   probe: "CMS.INFO",
+  commandPrefix: "cms.",
   capability: SERIES_AND_SKETCHES,
 };
 
@@ -67,6 +74,7 @@ export const TOP_K_TYPE: ModuleType = {
   plural: "top-k sketches",
   module: "RedisBloom",
   probe: "TOPK.INFO",
+  commandPrefix: "topk.",
   capability: SERIES_AND_SKETCHES,
 };
 
@@ -75,6 +83,7 @@ export const T_DIGEST_TYPE: ModuleType = {
   noun: "t-digest",
   module: "RedisBloom",
   probe: "TDIGEST.INFO",
+  commandPrefix: "tdigest.",
   capability: SERIES_AND_SKETCHES,
 };
 
@@ -83,6 +92,7 @@ export const VECTOR_SET_TYPE: ModuleType = {
   noun: "vector set",
   module: "vectorset",
   probe: "VDIM",
+  commandPrefix: "v",
   capability: "slotmesh-vector-sets",
 };
 
@@ -92,6 +102,7 @@ export const SUGGESTIONS_TYPE: ModuleType = {
   plural: "suggestion dictionaries",
   module: "RediSearch",
   probe: "FT.SUGLEN",
+  commandPrefix: "ft.sug",
   capability: "slotmesh-suggestions",
 };
 

@@ -479,6 +479,9 @@ export const NO_REPLICAS = fixed("NOREPLICAS Not enough good replicas to write."
 export const MASTER_DOWN = fixed(
   "MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'.",
 );
+export const NOT_SYNCED = fixed(
+  "MASTERDOWN This replica does not have its master's data yet. Retry after the full sync, or use the master.",
+);
 export const MISCONF = fixed(
   "MISCONF Redis is configured to save RDB snapshots, but it's currently unable to persist to disk. Commands that may " +
     "modify the data set are disabled, because this instance is configured to report errors during writes if RDB " +

@@ -14,7 +14,12 @@ import { checkReply } from "./unexpected.ts";
  * A bare node opens no AOF by itself. A script that passes the threshold replies later, which a synchronous test would
  * miss on a slow machine.
  */
-const DEFAULTS = { appendonly: "no", "cluster-enabled": "no", "busy-reply-threshold": "3600000" };
+const DEFAULTS = {
+  appendonly: "no",
+  "cluster-enabled": "no",
+  "cluster-solo": "yes",
+  "busy-reply-threshold": "3600000",
+};
 
 /**
  * Creates a "bare" node, which does not listen on a port or run background tasks.

@@ -27,6 +27,7 @@ import {
 } from "./transfer/dialect.ts";
 import { KeyByKeyMigration, MAX_GROUP, MAY_BE_OPEN } from "./transfer/key-by-key.ts";
 import { findObstacle, missingReplicas } from "./transfer/obstacles.ts";
+import { saveTarget } from "./transfer/target-save.ts";
 import { checkPinnedMove } from "../pinned/guards.ts";
 
 /** An atomic batch of this size takes a few seconds, which bounds the work that is repeated after a failure. */
@@ -202,6 +203,9 @@ export class SlotMoves {
       }
       onProgress(0);
     }
+    // A slotmesh node saves by itself during an atomic migration.
+    const { target } = this.#pairOf(move);
+    if (method === "key by key" || target.dialect !== "slotmesh") await saveTarget(target.node);
     // These methods end before the other nodes know the new owner, which the next move may depend on.
     if (method !== "MIGRATESLOTS") await this.cluster.untilAgreed();
   }

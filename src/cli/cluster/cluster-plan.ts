@@ -81,9 +81,6 @@ export function planCluster(args: readonly string[]): ClusterPlan {
     hasTlsFlag: own.has("tls"),
   });
   directives.push(`--cluster-enabled ${isCluster ? "yes" : "no"}`);
-  // With `cluster-solo yes`, a node serves every slot until it joins a cluster. Disable that: clients may
-  // connect before the cluster is formed, and the node would accept keys of slots that other nodes will own.
-  if (isCluster && config.isDefault("cluster-solo")) directives.push("--cluster-solo no");
   // A temporary directory is removed on exit, so snapshots and fsync would be useless. The AOF restores a killed node.
   if (!own.has("dir")) {
     if (config.isDefault("save")) directives.push('--save ""', `--appendonly ${config.text("appendonly")}`);

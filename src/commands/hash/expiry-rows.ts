@@ -32,6 +32,7 @@ export const fieldExpiryRows: readonly Command[] = [
   {
     ...writesFields,
     name: "hexpire",
+    replicaFeature: "fieldExpiry",
     summary: "Sets the time to live of hash fields in seconds.",
     syntax: `key seconds:integer ${CONDITION} ${FIELDS}`,
     run: engine.hexpire,
@@ -39,6 +40,7 @@ export const fieldExpiryRows: readonly Command[] = [
   {
     ...writesFields,
     name: "hexpireat",
+    replicaFeature: "fieldExpiry",
     summary: "Sets the expiry of hash fields as a Unix time in seconds.",
     syntax: `key unix-time-seconds:unix-time ${CONDITION} ${FIELDS}`,
     run: engine.hexpireat,
@@ -62,6 +64,7 @@ export const fieldExpiryRows: readonly Command[] = [
   {
     ...writesFields,
     name: "hgetex",
+    replicaFeature: "fieldExpiry",
     arity: -5,
     keys: [
       withNotes(
@@ -85,6 +88,7 @@ export const fieldExpiryRows: readonly Command[] = [
   {
     ...writesFields,
     name: "hpexpire",
+    replicaFeature: "fieldExpiry",
     summary: "Sets the time to live of hash fields in milliseconds.",
     syntax: `key milliseconds:integer ${CONDITION} ${FIELDS}`,
     run: engine.hpexpire,
@@ -92,6 +96,7 @@ export const fieldExpiryRows: readonly Command[] = [
   {
     ...writesFields,
     name: "hpexpireat",
+    replicaFeature: "fieldExpiry",
     summary: "Sets the expiry of hash fields as a Unix time in milliseconds.",
     syntax: `key unix-time-milliseconds:unix-time ${CONDITION} ${FIELDS}`,
     run: engine.hpexpireat,
@@ -112,6 +117,7 @@ export const fieldExpiryRows: readonly Command[] = [
   {
     ...writesFields,
     name: "hsetex",
+    replicaFeature: "hsetex",
     flags: ["write", "denyoom", "fast"],
     since: "8.0.0",
     complexity: "O(N) for N fields in the request.",

@@ -115,6 +115,7 @@ export const functionFamily = family("scripting", [
       },
       {
         name: "load",
+        replicaFeature: "keyLocking",
         arity: -3,
         flags: ["write", "denyoom", "noscript"],
         since: "7.0.0",

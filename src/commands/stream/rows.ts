@@ -63,6 +63,7 @@ export const streams = family("stream", [
   },
   {
     name: "xadd",
+    replicaFeature: "producers",
     preparation: "addAndTrim",
     arity: -5,
     flags: ["write", "denyoom", "fast"],
@@ -109,6 +110,7 @@ export const streams = family("stream", [
   },
   {
     name: "xcfgset",
+    replicaFeature: "producers",
     arity: -2,
     flags: ["write", "fast"],
     keys: [keyAt(1, "RW", "update")],
@@ -235,6 +237,7 @@ export const streams = family("stream", [
   },
   {
     name: "xidmprecord",
+    replicaFeature: "producers",
     arity: 5,
     flags: ["write", "denyoom", "fast"],
     keys: [keyAt(1, "RW", "update")],
@@ -319,6 +322,7 @@ export const streams = family("stream", [
   },
   {
     name: "xnack",
+    replicaFeature: "nack",
     arity: -7,
     flags: ["write", "fast"],
     keys: [keyAt(1, "RW", "update")],

@@ -30,7 +30,6 @@ export interface Members {
 type MemberOptions = ClusterOptions & SharedOptions;
 
 const memberDirectives = ({ config = {} }: ClusterOptions): Directives => ({
-  "cluster-solo": false,
   ...config,
   "cluster-enabled": true,
 });

@@ -32,6 +32,8 @@ export class Conditions {
   readonly isLoadingSync = new Observable(false, this.changed);
   /** The node is a replica, and the link to its master is not online. */
   readonly isMasterLinkDown = new Observable(false, this.changed);
+  /** That link is down, and the data has never been the master's, or is known to differ from it. */
+  readonly lacksMasterData = new Observable(false, this.changed);
   /** Since when fewer in-sync replicas respond than `cluster-write-acks` requires; undefined if enough do. */
   readonly lacksAcksSinceMs = new Observable<number | undefined>(undefined, this.changed);
   /** Writes have lacked acknowledgements for too long. They may be lost, so reads are refused too. */
@@ -58,6 +60,8 @@ export class Conditions {
   readonly #maxLagSeconds;
   readonly #isReplicaReadOnly;
   readonly #servesStaleData;
+  /** The operator has set `replica-serve-stale-data`, which then also decides for a replica without data. */
+  readonly #isStaleDataChosen = new Observable(false, this.changed);
   readonly #savePoints;
   readonly #stopsOnSaveError;
 
@@ -76,6 +80,8 @@ export class Conditions {
     this.#maxLagSeconds = directive("min-replicas-max-lag");
     this.#isReplicaReadOnly = directive("replica-read-only");
     this.#servesStaleData = directive("replica-serve-stale-data");
+    this.#isStaleDataChosen.value = config.loaded.has("replica-serve-stale-data");
+    config.onSet(["replica-serve-stale-data"], () => () => (this.#isStaleDataChosen.value = true));
     this.#savePoints = directive("save");
     this.#stopsOnSaveError = directive("stop-writes-on-bgsave-error");
     role.changed.on(() => this.changed.emit());
@@ -97,6 +103,11 @@ export class Conditions {
   /** True if the master link is down and `replica-serve-stale-data` is off. */
   get isStale(): boolean {
     return this.isMasterLinkDown.value && !this.#servesStaleData.value;
+  }
+
+  /** True if this replica refuses the commands that use keys, because its replies would be wrong. */
+  get awaitsFullSync(): boolean {
+    return this.lacksMasterData.value && !this.#isStaleDataChosen.value;
   }
 
   get hasTooFewReplicas(): boolean {

@@ -14,7 +14,10 @@ export const NEEDS_LOADED = 32;
 export const NEEDS_DISK = 512;
 /** Needed by every command: eviction runs even before commands that cannot fail with OOM. */
 export const NEEDS_EVICTION = 4096;
-/** Also closed for a single client until its first keyspace command, if `cluster-write-acks` is set. */
+/**
+ * Needed by every command that uses keys. Also closed for a single client until its first such command, if
+ * `cluster-write-acks` is set.
+ */
 export const NEEDS_ACKS = 65536;
 
 /** Closed for a client that has not authenticated. */
@@ -56,12 +59,15 @@ export const NEEDS_OWN_ADDRESS = 67108864;
 export const NEEDS_SUBSCRIBERS = 134217728;
 /** Closed while a server of `openServer` waits for the end of its clients' watches. Needed by WATCH. */
 export const NEEDS_NO_HANDOVER = 268435456;
+/** Closed while a replica may lack commands. Needed by the writes that Redis 7.0 without modules would skip. */
+export const NEEDS_CAPABLE_REPLICAS = 1073741824;
 /** Closed while faults are injected. */
 export const NEEDS_NO_FAULT = 262144;
 /** Closed while any of SCRIPT_FLAG_GATES is. A script's flags decide which of those it needs. */
 export const NEEDS_SCRIPT_FLAGS = 131072;
 
 const BLOCKING_POP = flagBit.blocking | flagBit.write;
+const MODULE_WRITE = flagBit.module | flagBit.write;
 const PUBLISHING = flagBit.pubsub | flagBit.may_replicate;
 const SCRIPT_FLAG_GATES = NEEDS_MEMORY | NEEDS_WRITABLE | NEEDS_FRESH | NEEDS_DISK | NEEDS_WRITES_UNPAUSED;
 /** Gates with work to do immediately before an admitted request runs. */
@@ -72,7 +78,7 @@ const DERIVED_GATES: readonly (readonly [gate: number, isClosed: (conditions: Co
   [NEEDS_MEMORY | NEEDS_EVICTION, (c) => c.isMemoryLimited],
   [NEEDS_WRITABLE, (c) => c.isReadOnlyReplica || c.hasTooFewReplicas],
   [NEEDS_FRESH, (c) => c.isStale],
-  [NEEDS_ACKS, (c) => c.areKeysUnavailable.value],
+  [NEEDS_ACKS, (c) => c.areKeysUnavailable.value || c.awaitsFullSync],
   [NEEDS_LOADED, (c) => c.isLoading],
   [NEEDS_DISK, (c) => c.isStoppedBySaveError || (c.aofError ?? c.bucketError.value) !== undefined],
 ];
@@ -123,6 +129,9 @@ export class Gates {
       needsOf(flags) |
       (mayCountSubscribers || fullName === "client|setinfo" ? NEEDS_SUBSCRIBERS : 0) |
       (fullName === "watch" ? NEEDS_NO_HANDOVER : 0) |
+      (command.replicaFeature !== undefined || (flags & MODULE_WRITE) === MODULE_WRITE
+        ? NEEDS_CAPABLE_REPLICAS
+        : 0) |
       (command.failsOnDiskError === true ? NEEDS_DISK : 0) |
       (command.waitsForFailover === true ? NEEDS_NO_FAILOVER : 0) |
       (command.preparation === undefined ? 0 : NEEDS_PREPARATION) |

@@ -50,6 +50,10 @@ import type { ImportProgress } from "../../cluster/slot-table.ts";
 import type { BoundConnections } from "./bound/connections.ts";
 import type { Journals } from "./bound/journals.ts";
 
+const STAYS_SOLO =
+  "This node has keys from solo mode, and stays solo although 'cluster-enabled yes' is set. It will reply CLUSTERDOWN " +
+  "after a restart without keys. For a single server, remove that directive, or add 'cluster-solo yes'";
+
 interface ClusterParts extends SlotRoutingParts {
   readonly acl: Pick<NodeAccessControl, "users" | "usersChanged">;
   readonly bindings: BoundConnections;
@@ -58,6 +62,7 @@ interface ClusterParts extends SlotRoutingParts {
   readonly tls: NodeTls;
   readonly directory: string;
   readonly log: Log;
+  readonly persistence: { requestSave(): void };
   readonly role: NodeRole;
   readonly slotEffects: SlotEffects;
   readonly soloDatabases: SoloDatabases;
@@ -101,6 +106,8 @@ export class Cluster implements ClusterApi, NeededFiles {
   #addressWaitMs = 0;
   #skipsRestartCheck = false;
   #settingsVersion: string | undefined;
+  /** True while a node with an explicit `cluster-enabled yes` stays solo for the keys that it stored as a solo node. */
+  #staysSolo: boolean;
 
   /** Throws StartError if nodes.conf is in use or invalid. */
   constructor(private readonly parts: ClusterParts) {
@@ -126,6 +133,8 @@ export class Cluster implements ClusterApi, NeededFiles {
       interest: () => parts.pubsub.interest,
     };
     const saved = this.#readSaved();
+    this.#staysSolo =
+      saved.nodes.length === 1 && !config.flag("cluster-solo") && !config.loaded.has("cluster-solo");
     this.#machine = createMachine(saved, randomFraction, this.#options(), keyspace, steadyMs(), wallOffsetMs);
     parts.soloDatabases.update(this.state);
     this.routing = new SlotRouting(parts, this.#machine.state, this.#machine.serveHere);
@@ -176,6 +185,7 @@ export class Cluster implements ClusterApi, NeededFiles {
   #options(): ClusterOptions {
     return {
       ...clusterOptionsOf(this.parts.config, this.#busPortNumber),
+      ...(this.#staysSolo && { solo: true }),
       settingsVersion: this.#settingsVersion,
       isTemporary: !this.parts.isDurable,
     };
@@ -226,7 +236,21 @@ export class Cluster implements ClusterApi, NeededFiles {
   }
 
   loaded(): void {
+    const { keys, log, soloDatabases } = this.parts;
+    if (
+      this.#staysSolo &&
+      (keys.databases.total() > 0 || soloDatabases.prepare() !== undefined) &&
+      this.state.solo
+    )
+      log.warn(STAYS_SOLO);
+    else this.#endSoloExemption();
     this.bus.feed({ type: "loaded" });
+  }
+
+  #endSoloExemption(): void {
+    if (!this.#staysSolo) return;
+    this.#staysSolo = false;
+    this.bus.feed({ type: "configured", options: this.#options() });
   }
 
   get showsLostKeys(): boolean {
@@ -309,6 +333,9 @@ export class Cluster implements ClusterApi, NeededFiles {
     if (this.isSaved && request.type !== "publish") this.parts.slotEffects.retryDeletions(this);
     // After these requests the node may soon serve any slot, so no deletion may remain pending.
     if (request.type === "replicate" || request.type === "reset") this.parts.slotEffects.finishDeletions();
+    // The source has deleted the keys of a slot that was imported key by key.
+    if (request.type === "setSlot" && request.to === "node" && this.state.slots.importing.has(request.slot))
+      this.parts.persistence.requestSave();
     const { answer, effects } = this.#machine.ask(request, steadyMs());
     if (request.type === "publish" && this.parts.journals.isActive) {
       const { stream, publishedCount } = this.state.handovers;
@@ -411,6 +438,7 @@ export class Cluster implements ClusterApi, NeededFiles {
   }
 
   #beforeTick(): ReplicationFacts {
+    if (!this.state.solo) this.#endSoloExemption();
     this.parts.journals.expire();
     if (!this.state.ok) this.parts.bindings.update(); // no effect reports that the majority is lost too
     this.parts.soloDatabases.meetWaitingPeers(({ ip, port, busPort }) =>

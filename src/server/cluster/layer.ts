@@ -118,6 +118,7 @@ export function createCluster(lower: LowerLayers): ClusterLayer {
       keys,
       log,
       memory,
+      persistence,
       pubsub,
       role,
       slotEffects,

@@ -7,6 +7,7 @@ import type { Slice } from "../../resp/reply.ts";
 import {
   NEEDS_ACKS,
   NEEDS_AUTH,
+  NEEDS_CAPABLE_REPLICAS,
   NEEDS_DATABASE,
   NEEDS_DISK,
   NEEDS_EVICTION,
@@ -87,6 +88,7 @@ export class Admission {
   keysInFlight!: InFlightGuard;
   subscribers!: { postpones(id: number, client: ClientConnection): boolean };
   redirects!: { check(closed: number, client: ClientConnection): RouteRejection | undefined };
+  replicas!: { refuseWrite(id: number): ReplyError | undefined };
   address: { check(id: number, client: ClientConnection): RouteRejection | undefined } | undefined;
   settings: { check(id: number, client: ClientConnection): RouteRejection | undefined } | undefined;
 
@@ -133,10 +135,13 @@ export class Admission {
     if ((closed & NEEDS_WRITABLE) !== 0 && conditions.isReadOnlyReplica && !this.#goesToMasters(id))
       return errors.READ_ONLY_REPLICA;
     if (this.#lacksReplicas(closed) && !client.fillsSlots) return errors.NO_REPLICAS;
+    const skipped = this.checkReplicaFeatures(closed, id);
+    if (skipped !== undefined) return skipped;
     if ((closed & NEEDS_UNSUBSCRIBED) !== 0 && client.protocol === 2)
       return errors.subscribedModeError(table.rows[id]!.fullName);
     if (this.wouldReadStale(closed)) return errors.MASTER_DOWN;
     if ((closed & NEEDS_LOADED) !== 0 && conditions.isLoading) return errors.LOADING;
+    if ((closed & NEEDS_ACKS) !== 0 && conditions.awaitsFullSync) return errors.NOT_SYNCED;
     const conflict = (closed & NEEDS_OWN_ADDRESS) === 0 ? undefined : this.address?.check(id, client);
     if (conflict !== undefined) return conflict;
     if ((closed & PAUSE_GATES) !== 0) return POSTPONE;
@@ -211,6 +216,10 @@ export class Admission {
     const hasRoom = eviction.freeMemory(needsRoom ? requestBytes : 0);
     tracking.onEvicted(client);
     return !hasRoom;
+  }
+
+  checkReplicaFeatures(closed: number, id: number): ReplyError | undefined {
+    return (closed & NEEDS_CAPABLE_REPLICAS) === 0 ? undefined : this.replicas.refuseWrite(id);
   }
 
   wouldReadStale(closed: number): boolean {

@@ -322,7 +322,16 @@ function createChecks(
   });
 
   links.declare(router, "authority", "linkedKeys");
-  links.declare(admission, "snapshots", "redirects", "keysInFlight", "address", "settings", "subscribers");
+  links.declare(
+    admission,
+    "replicas",
+    "snapshots",
+    "redirects",
+    "keysInFlight",
+    "address",
+    "settings",
+    "subscribers",
+  );
   links.declare(preparations, "slotFlushes");
   return { router, transactions, restores, preparations, faults, admission };
 }

@@ -298,6 +298,8 @@ export class ScriptCalls {
       if (refusal !== undefined) return refusal.message;
     }
     if ((flags & flagBit.write) === 0) return undefined;
+    const skipped = client.isMaster ? undefined : this.parts.admission.checkReplicaFeatures(closedGates, id);
+    if (skipped !== undefined) return skipped.message;
     const isDenyOom = (flags & flagBit.denyoom) !== 0 && !this.#permissions.allowsOom;
     if (this.#lacksMemory && isDenyOom && !this.hasWritten) return OUT_OF_MEMORY;
     this.hasWritten = true;

@@ -1,9 +1,6 @@
 // The internal client that replays the master's stream or the AOF. It skips admission and gets no replies. A
-// command that cannot run on this server stops the replay, because the data would diverge. A syntax error does
-// not: Redis and Valkey propagate some valid requests in a malformed form, and skip those themselves. Their
-// modules do not, so a failed write to a module's type shows that the data has diverged.
+// command that is unknown or fails stops the replay, because the data would diverge from its origin's.
 import { UNSUPPORTED_SUFFIX } from "../../../assembly/abi.ts";
-import { commandTable } from "../../commands/families.ts";
 import type { Args } from "../../engine/args.ts";
 import type { Connection } from "../../io/sockets.ts";
 import { keyText, OTHER_DATABASES_HINT, RdbError, TOO_MUCH_DATA } from "../../rdb/errors.ts";
@@ -26,7 +23,7 @@ import type { ClientConnection } from "../connections/client.ts";
 import type { Clients } from "../connections/clients.ts";
 import { NEEDS_NORMAL_CLIENT } from "../base/gates.ts";
 
-/** Commands that change no keys, and so may be skipped if they are unknown. */
+/** Commands that change no keys, and so may be skipped. */
 const IGNORABLE_COMMANDS = new Set(["PUBLISH", "SPUBLISH", "SCRIPT"]);
 
 const NO_DATABASE = "keys for a database that this server does not have";
@@ -52,25 +49,28 @@ function fatalCauseOf(error: string): string | undefined {
  */
 const FILTER_IS_FULL = "ERR non scaling filter is full";
 
-/** True if a module's command has failed for a limit or for its form, which other data cannot excuse. */
+/**
+ * True if a command has failed for a limit or for its form, which other data cannot excuse. Redis and Valkey log
+ * `SET … IFEQ GET GET` without its operand, and their AOFs must still load.
+ */
 const isUnsupported = (error: string, command: string): boolean =>
   error.endsWith(UNSUPPORTED_SUFFIX) ||
-  error === SYNTAX.message ||
+  (error === SYNTAX.message && command !== "set") ||
   error.toLowerCase() === wrongArgumentCount(command).message.toLowerCase();
 
-/** Describes a failed write to a module's type, if it must stop the replay. */
-function moduleCauseOf(error: string, command: string, listener: StreamListener): string | undefined {
+/** Describes a failed command, if it must stop the replay. */
+function failureCauseOf(error: string, command: string, listener: StreamListener): string | undefined {
   if (listener.mayHaveOtherData?.() === true && !isUnsupported(error, command)) return undefined;
-  const row = commandTable.named(command);
-  if (row?.command.flags.includes("module") !== true || error === FILTER_IS_FULL) return undefined;
-  return `a ${command.toUpperCase()} that fails here (${toUnicode(error)})`;
+  const name = command.toUpperCase().replace("|", " ");
+  if (IGNORABLE_COMMANDS.has(name.split(" ")[0]!) || error === FILTER_IS_FULL) return undefined;
+  return `a ${name} that fails here (${toUnicode(error)})`;
 }
 
 export interface StreamListener {
   /** Returns true if a write may rightly find other data here than on its origin, and fail because of that. */
   mayHaveOtherData?(): boolean;
   /** Called with each error reply and the name of its command. */
-  failed(text: string, command: string): void;
+  failed?(text: string, command: string): void;
   /** Called when the replay stops. `cause` describes what the stream contains that cannot run here. */
   stopped(cause: string): void;
   /** Applies a control record, or throws an RdbError. Default: control records are ignored. */
@@ -119,8 +119,8 @@ export function createStreamClient(
     return true;
   };
   client.onError = (text, command) => {
-    listener.failed(toUnicode(text), command);
-    const cause = fatalCauseOf(text) ?? moduleCauseOf(text, command, listener);
+    listener.failed?.(toUnicode(text), command);
+    const cause = fatalCauseOf(text) ?? failureCauseOf(text, command, listener);
     if (cause !== undefined) stop(cause);
   };
   return client;

@@ -39,7 +39,7 @@ export function createMigration(lower: LowerLayers): MigrationLayer {
   const { changes, cron, eviction, feed, frame, pauses } = lower.writes;
   const { blockedClients, blocking, tracking } = lower.pubsub;
   const { admission, dispatcher, scripting } = lower.execution;
-  const { controlRecord, databases, keyspace, snapshots, storedCatalog } = lower.persistence;
+  const { controlRecord, databases, keyspace, persistence, snapshots, storedCatalog } = lower.persistence;
   const { master, state, transitions, waiters } = lower.replication.replication;
 
   const migration = new NodeMigration({
@@ -88,6 +88,7 @@ export function createMigration(lower: LowerLayers): MigrationLayer {
       importStaging,
       master,
       pauses,
+      persistence,
       pinned: keys.pinned,
       state,
       storedCatalog,

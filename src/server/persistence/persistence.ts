@@ -71,6 +71,8 @@ export class NodePersistence implements Persistence, NeededFiles {
   #isFullSyncSaveDue = false;
   /** The RDB file that was loaded or saved last. */
   #savedPath: string | undefined;
+  /** The value of `filesStarted` at the last successful save. */
+  #savedFileNumber = 0;
 
   readonly #fileLock: DataFileLock;
   readonly #name: DataFileName;
@@ -181,6 +183,19 @@ export class NodePersistence implements Persistence, NeededFiles {
 
   scheduleSave(): void {
     this.#isScheduled = true;
+  }
+
+  /**
+   * Saves the dataset soon if a restart would load the RDB file. Returns a function that is true once that file has
+   * everything that the node has now.
+   */
+  requestSave(): () => boolean {
+    const { config, dataDirectory } = this.parts;
+    const isNeeded = (): boolean =>
+      this.hasSavePoints && !config.flag("appendonly") && dataDirectory.isDurable && this.path !== "";
+    const { filesStarted } = this;
+    if (isNeeded()) this.scheduleSave();
+    return () => !isNeeded() || this.#savedFileNumber > filesStarted;
   }
 
   unscheduleSave(): boolean {
@@ -503,6 +518,7 @@ export class NodePersistence implements Persistence, NeededFiles {
 
   #succeeded(): void {
     this.#onWritten();
+    this.#savedFileNumber = this.filesStarted;
     this.savedAtMs = nowMs();
     this.savedAtClockMs = monotonicMs();
     this.#clearFailure();

@@ -12,6 +12,7 @@ import { LocalWrites } from "./local-writes.ts";
 import { MasterStream } from "./master-stream.ts";
 import { ReplicationMaster } from "./master.ts";
 import { Redirects } from "./redirects.ts";
+import { ReplicaFeatures } from "./replica-features.ts";
 import { ReplicationReplica } from "./replica.ts";
 import { NodeReplication } from "./replication.ts";
 import { RoleTransitions } from "./role-transitions.ts";
@@ -34,8 +35,22 @@ export interface ReplicationLayer {
 }
 
 export function createReplication(lower: LowerLayers): ReplicationLayer {
-  const { backlog, conditions, config, databaseScope, gates, keys, links, log, memory, rdb, role, stats } =
-    lower.base;
+  const {
+    args,
+    backlog,
+    conditions,
+    config,
+    databaseScope,
+    gates,
+    keys,
+    links,
+    log,
+    memory,
+    rdb,
+    role,
+    stats,
+    table,
+  } = lower.base;
   const { clients, replyBarrier, tls } = lower.connections;
   const { changes, cron, frame, pauses } = lower.writes;
   const { blockedClients } = lower.pubsub;
@@ -60,6 +75,7 @@ export function createReplication(lower: LowerLayers): ReplicationLayer {
     storedCatalog,
   });
   const writeHold = new WriteHold({ fullSyncs, pauses, role, snapshots, state });
+  const features = new ReplicaFeatures({ args, config, functions, gates, keys, rdb, table });
   const master = new ReplicationMaster({
     aof,
     backlog,
@@ -68,6 +84,7 @@ export function createReplication(lower: LowerLayers): ReplicationLayer {
     conditions,
     config,
     databaseScope,
+    features,
     fullSyncs,
     keys,
     log,
@@ -80,7 +97,7 @@ export function createReplication(lower: LowerLayers): ReplicationLayer {
   });
   const waiters = new AckWaiters({ aof, backlog, blockedClients, changes, config, master });
 
-  const stream = new MasterStream({ backlog, clients, log, memory, role, state, storedCatalog });
+  const stream = new MasterStream({ backlog, clients, config, log, memory, role, state, storedCatalog });
   changes.log.add(new LocalWrites({ role, state, stream }));
   const replica = new ReplicationReplica(
     { aof, backlog, conditions, config, log, master, persistence, role, state, stats, stream, tls },
@@ -160,6 +177,7 @@ export function createReplication(lower: LowerLayers): ReplicationLayer {
   links.connect(conditions, "countGoodReplicas", () => master.goodCount);
   links.connect(frame, "replicas", master);
   links.connect(admission, "redirects", redirects);
+  links.connect(admission, "replicas", features);
   links.connect(aof, "onSyncStart", () => replica.onAofSyncStart());
   links.connect(aof, "onSynced", () => {
     replica.onAofSynced();

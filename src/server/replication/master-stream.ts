@@ -6,6 +6,7 @@ import type { Connection } from "../../io/sockets.ts";
 import { parseInSyncReplicas } from "../../replication/in-sync-replicas.ts";
 import type { ClientConnection } from "../connections/client.ts";
 import { createStreamClient } from "../execution/stream-client.ts";
+import type { Config } from "../../config/config.ts";
 import type { Memory } from "../../engine/memory.ts";
 import type { Log } from "../../io/serving/log.ts";
 import type { Backlog } from "../../replication/backlog.ts";
@@ -18,6 +19,7 @@ import type { StoredCatalog } from "../persistence/stored-catalog.ts";
 interface MasterStreamParts {
   readonly backlog: Backlog;
   readonly clients: Clients;
+  readonly config: Config;
   readonly log: Log;
   readonly memory: Memory;
   readonly role: NodeRole;
@@ -119,10 +121,10 @@ export class MasterStream {
   }
 
   #createClient(connection: Connection): ClientConnection {
-    const { clients, log, state, storedCatalog } = this.parts;
+    const { clients, config, log, state, storedCatalog } = this.parts;
     const client = createStreamClient(clients, connection, {
       // Otherwise a replica that evicts keys would ask for one full sync after another.
-      mayHaveOtherData: () => state.hasLocalWrites,
+      mayHaveOtherData: () => state.hasLocalWrites && !config.flag("replica-ignore-maxmemory"),
       failed: (text, command) => {
         state.mayDifferFromStream = true;
         log.warn(

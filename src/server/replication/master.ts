@@ -25,6 +25,7 @@ import { Emitter } from "../base/emitter.ts";
 import { type ClientConnection, connectionOf } from "../connections/client.ts";
 import type { FullSyncOrigin } from "./full-sync.ts";
 import type { FullSyncScheduler } from "./full-sync-scheduler.ts";
+import type { ReplicaFeatures } from "./replica-features.ts";
 import { streamVersionOf } from "./replica-formats.ts";
 import { ReplicaLink } from "./replica-link.ts";
 import type { ReplicaTypes } from "./replica-types.ts";
@@ -42,6 +43,7 @@ export const BYTES_PER_ITERATION = 1 << 20;
 const encoder = new TextEncoder();
 
 interface MasterParts extends WriteAcksParts {
+  readonly features: ReplicaFeatures;
   readonly fullSyncs: FullSyncScheduler;
   readonly databaseScope: DatabaseScope;
   readonly keys: Keys;
@@ -180,7 +182,7 @@ export class ReplicationMaster {
   }
 
   #attach(caller: Client, request: PsyncRequest | undefined, reply: Reply): void {
-    const { backlog, databaseScope, keys, log, stats } = this.parts;
+    const { backlog, databaseScope, features, fullSyncs, keys, log, stats } = this.parts;
     const { history } = this.parts.state;
     const client = connectionOf(caller);
     const link = this.#linkOf(client);
@@ -193,11 +195,13 @@ export class ReplicationMaster {
       );
     const cut = this.parts.writeHold.takeCut(caller);
     const hasUsedOthers = databaseScope.hasUsedOthers || keys.pinned.inUse().length > 0;
-    const canReadBacklog = !cut && !(hasUsedOthers && lacksDatabases(keys.pinned, link));
+    const canReadBacklog =
+      !cut && !(hasUsedOthers && lacksDatabases(keys.pinned, link)) && !features.needsFullSync(link);
     const start = Math.max(backlog.start, backlog.resumableFrom);
     const backlogRange = backlog.window > 0 && canReadBacklog ? { start, end: backlog.end } : undefined;
     const answer = request && answerPsync(request, history, backlogRange);
-    const refusal = answer?.type === "partial" ? undefined : this.parts.fullSyncs.formats.refuse(link);
+    const refusal =
+      answer?.type === "partial" ? undefined : (fullSyncs.formats.refuse(link) ?? features.refuseSync(link));
     if (refusal !== undefined) throw new ReplyError(refusal);
     if (cut !== undefined) link.becomeBackup();
     this.#closeEarlierLinks(link);
@@ -214,6 +218,7 @@ export class ReplicationMaster {
         link.resyncedAtOffset = backlog.end;
         link.phase = "online";
         this.types.check(link);
+        features.onSyncStarted(link);
         log.notice(
           `Partial resynchronization request from ${link.ip}:${link.port} accepted. Continuing from offset ${request.offset}.`,
         );
@@ -237,6 +242,7 @@ export class ReplicationMaster {
     this.#ensureBacklog();
     let isDeferred = false;
     const onStarted = ({ replId, offset }: FullSyncOrigin): void => {
+      features.onSyncStarted(link);
       const line = `FULLRESYNC ${replId} ${offset}`;
       if (isDeferred) {
         if (request !== undefined) link.send(encoder.encode(`+${line}\r\n`));
@@ -245,8 +251,8 @@ export class ReplicationMaster {
       }
       if (request !== undefined) reply.simple(line);
     };
-    if (cut === undefined) this.parts.fullSyncs.request(link, onStarted);
-    else this.parts.fullSyncs.beginCut(link, cut, onStarted);
+    if (cut === undefined) fullSyncs.request(link, onStarted);
+    else fullSyncs.beginCut(link, cut, onStarted);
     isDeferred = true;
     link.afterReply(() => this.#pump(link));
     if (!link.rdbOnly && link.port !== 0) this.#beginStream();
@@ -357,6 +363,7 @@ export class ReplicationMaster {
     }
     this.parts.fullSyncs.leave(link);
     this.parts.fullSyncs.formats.onClosed(link);
+    this.parts.features.onClosed(link);
     link.onClosed(this.parts.backlog);
     this.#checkPinnedDatabases();
     this.acks.onReplicaLost();
@@ -463,6 +470,9 @@ export class ReplicationMaster {
         "Disconnecting replica: its link is silent, although the cluster bus reaches it",
       );
     if (link.phase === "online") this.parts.fullSyncs.formats.check(link);
+    const arrived = this.parts.features.findSkipped(link);
+    if (arrived !== undefined)
+      return link.client.close(`the replica may lack ${arrived}, and needs a full sync`);
     const progressAtMs = link.checkProgress(now);
     if (link.phase === "transferring" && now - progressAtMs > timeoutMs) {
       return link.client.close(

@@ -11,7 +11,7 @@ import { hasFailed } from "../../cluster/node.ts";
 const REMEDY = "Run a current slotmesh there, with 'cluster-pinned-databases yes' and the same 'databases'";
 
 /** A client without a listening port, such as an import, is not a node. */
-const isNode = (link: ReplicaLink): boolean => link.port !== 0 && !link.rdbOnly;
+export const isNode = (link: ReplicaLink): boolean => link.port !== 0 && !link.rdbOnly;
 
 /** True for a slotmesh node before release 0.5.0. */
 const runsEarlierRelease = (link: ReplicaLink): boolean =>

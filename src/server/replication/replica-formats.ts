@@ -8,7 +8,6 @@ import {
   RDB_VERSION_SHARED,
 } from "../../../assembly/rdb/format.ts";
 import type { Config } from "../../config/config.ts";
-import type { Rdb } from "../../engine/rdb.ts";
 import { steadyMs } from "../../io/clock.ts";
 import type { Log } from "../../io/serving/log.ts";
 import { typesText } from "../../rdb/module-types.ts";
@@ -24,10 +23,6 @@ const MAX_DELAY_MS = 60_000;
 const WARNING_INTERVAL_MS = 60_000;
 
 const TOO_OLD = "the data has expiring hash fields, which the replica's version does not support";
-const LACKS_NACK =
-  "XNACK was propagated, and a replica other than Redis 8.8 skips it, together with the rest of its transaction or script. Stop using XNACK, and give the replica a full sync before you promote it";
-const LACKS_IDEMPOTENCE =
-  "XADD with IDMP or IDMPAUTO, or XCFGSET, was propagated, and only Redis 8.6 and later can apply it. Stop using idempotent producers, and give the replica a full sync before you promote it";
 const LOSES_INDEXES =
   "It runs an earlier release of slotmesh, which loses the search indexes outside database 0. Upgrade it, and give it a full sync before you promote it";
 
@@ -35,7 +30,6 @@ interface ReplicaFormatsParts extends ReplicaTypesParts {
   readonly config: Config;
   readonly keys: Keys;
   readonly log: Log;
-  readonly rdb: Pick<Rdb, "nackCount" | "idempotentWriteCount" | "kindCounts">;
   readonly snapshots: Pick<Snapshots, "oldestVersion" | "requiredVersion">;
 }
 
@@ -91,24 +85,12 @@ export class ReplicaFormats {
   /** Called periodically for an online replica, which receives commands that it may not know. */
   check(link: ReplicaLink): void {
     this.types.check(link);
-    const { nackCount, idempotentWriteCount } = this.parts.rdb;
-    const isOlder = streamVersionOf(link) < RDB_VERSION_NEWEST;
-    const reasons = [
-      ...(isOlder && link.nackCount !== nackCount ? [LACKS_NACK] : []),
-      ...(isOlder && link.idempotentWriteCount !== idempotentWriteCount ? [LACKS_IDEMPOTENCE] : []),
-      ...(this.#isTooOld(link) ? [TOO_OLD] : []),
-      ...(losesIndexes(this.parts.keys.pinned, link) ? [LOSES_INDEXES] : []),
-    ];
-    if (reasons.length === 0) return;
-    if (!this.#warn(link, `The data of replica ${addressOf(link)} may differ: ${reasons.join(". ")}`)) return;
-    link.nackCount = nackCount;
-    link.idempotentWriteCount = idempotentWriteCount;
+    if (losesIndexes(this.parts.keys.pinned, link))
+      this.#warn(link, `The data of replica ${addressOf(link)} may differ: ${LOSES_INDEXES}`);
   }
 
   onStarted(link: ReplicaLink, rdbVersion: number): void {
-    const { log, rdb, snapshots } = this.parts;
-    link.nackCount = rdb.nackCount;
-    link.idempotentWriteCount = rdb.idempotentWriteCount;
+    const { log, snapshots } = this.parts;
     link.unacknowledged = { rdbVersion, mayLackTypes: this.types.mayLack(link) };
     this.types.check(link);
     if (link.withoutKeys || rdbVersion === RDB_VERSION_NEWEST) return;
@@ -162,15 +144,14 @@ export class ReplicaFormats {
     return `the data needs ${needs.join(" and ")}, which the replica did not load. Next attempt in ${seconds} seconds`;
   }
 
-  /** A refused replica asks again every second, so warnings are limited. Returns true if `text` was logged. */
-  #warn(link: ReplicaLink, text: string): boolean {
+  /** A refused replica asks again every second, so warnings are limited. */
+  #warn(link: ReplicaLink, text: string): void {
     if (steadyMs() >= this.#intervalEndsAtMs) {
       this.#intervalEndsAtMs = steadyMs() + WARNING_INTERVAL_MS;
       this.#warned.clear();
     }
-    if (this.#warned.has(addressOf(link)) || this.#warned.size >= MAX_ADDRESSES) return false;
+    if (this.#warned.has(addressOf(link)) || this.#warned.size >= MAX_ADDRESSES) return;
     this.#warned.add(addressOf(link));
     this.parts.log.warn(text);
-    return true;
   }
 }

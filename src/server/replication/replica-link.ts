@@ -49,10 +49,6 @@ export class ReplicaLink implements ConnectedReplica {
   valkeyRelease: number | undefined;
   /** What the full sync has required of the replica, until the first acknowledgement. */
   unacknowledged: { readonly rdbVersion: number; readonly mayLackTypes: boolean } | undefined;
-  /** `Rdb.nackCount` at the start of the full sync, or at the last warning about XNACK. */
-  nackCount = 0;
-  /** Like `nackCount`, for `Rdb.idempotentWriteCount`. */
-  idempotentWriteCount = 0;
   /** Set if the replica is a slotmesh cluster node. */
   member: ReplicaIdentity | undefined;
   /** The node ID that the replica expects its master to have, if it sent one. */

@@ -40,18 +40,19 @@ export const replicaStatus = ({ ip, port, phase, ackOffset, ackAtMs }: ReplicaLi
 });
 
 export function replicationFields(
-  { failover, history }: ReplicationState,
+  { failover, hasHistory, history, mayDifferFromStream }: ReplicationState,
   { listedReplicas: replicas, goodCount, types }: ReplicationMaster,
   machine: ReplicaMachine,
   backlog: Backlog,
   config: Config,
 ): readonly Field[] {
   const isReplica = machine.master !== undefined;
+  const hasDiverged = mayDifferFromStream && !hasHistory;
   const isActive = backlog.window > 0;
   const hasMinimum = config.number("min-replicas-to-write") > 0 && config.number("min-replicas-max-lag") > 0;
   return [
     ["role", isReplica ? "slave" : "master"],
-    ...(isReplica ? masterLinkFields(machine, backlog.end, config) : []),
+    ...(isReplica ? masterLinkFields(machine, backlog.end, config, hasDiverged) : []),
     ["connected_slaves", replicas.length],
     ...(hasMinimum ? [["min_slaves_good_slaves", goodCount] satisfies Field] : []),
     ...replicas.map((link, i): Field => [`slave${i}`, replicaStatus(link)]),
@@ -68,7 +69,12 @@ export function replicationFields(
   ];
 }
 
-function masterLinkFields(machine: ReplicaMachine, offset: number, config: Config): Field[] {
+function masterLinkFields(
+  machine: ReplicaMachine,
+  offset: number,
+  config: Config,
+  hasDiverged: boolean,
+): Field[] {
   const fields: Field[] = [
     ["master_host", fromUnicode(machine.master?.host ?? "")],
     ["master_port", machine.master?.port ?? 0],
@@ -101,7 +107,7 @@ function masterLinkFields(machine: ReplicaMachine, offset: number, config: Confi
     );
   }
   fields.push(
-    ["slave_priority", config.number("replica-priority")],
+    ["slave_priority", hasDiverged ? 0 : config.number("replica-priority")], // no sentinel promotes priority 0
     ["slave_read_only", config.flag("replica-read-only") ? 1 : 0],
     ["replica_announced", config.flag("replica-announced") ? 1 : 0],
   );

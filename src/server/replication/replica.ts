@@ -370,6 +370,7 @@ export class ReplicationReplica {
     const { aof, backlog, master, state } = this.parts;
     if (failure !== undefined) {
       state.historyStatus = "lost"; // the data now differs from the master's, and only a full sync fixes that
+      state.mayDifferFromStream = true;
       return this.feed(failure);
     }
     master.flush();

@@ -49,7 +49,12 @@ export class NodeReplication implements Replication {
     readonly ackState: SavedAckState,
     readonly writeHold: WriteHold,
   ) {
-    const { backlog, config } = parts;
+    const { backlog, conditions, config } = parts;
+    state.changed.on(() => {
+      if (replica.machine.isOnline) state.awaitsFirstSync = false;
+      conditions.lacksMasterData.value =
+        conditions.isMasterLinkDown.value && (state.awaitsFirstSync || !state.hasHistory);
+    });
     config.onChange("repl-backlog-size", (size) => {
       if (backlog.window > 0) backlog.window = size;
     });
@@ -59,7 +64,7 @@ export class NodeReplication implements Replication {
     const { conditions, config, cron, role } = this.parts;
     const configured = config.value("replicaof");
     if (configured !== undefined) this.transitions.becomeReplica(toUnicode(configured.host), configured.port);
-    this.position.confirmRole();
+    this.#confirmRole();
     this.state.changed.emit();
     let ticks = 0;
     this.#timer = every(TICK_MS, () => {
@@ -75,9 +80,15 @@ export class NodeReplication implements Replication {
 
   /** Called when the data has been loaded from disk. A replica then connects to its master immediately. */
   loaded(): void {
-    this.position.confirmRole();
+    this.#confirmRole();
     if (this.parts.role.isReplica) this.replica.feed({ type: "tick" });
     this.state.changed.emit();
+  }
+
+  /** A replica that restarts with data has synced before. */
+  #confirmRole(): void {
+    this.position.confirmRole();
+    if (this.position.hasLoadedData) this.state.awaitsFirstSync = false;
   }
 
   stop(): void {

@@ -58,6 +58,7 @@ export class RoleTransitions {
     const isAsRestored = restored?.offset === backlog.end && state.historyStatus !== "lost" && !hasDiverged;
     // No other node knows the ID that a restarted master has chosen, but its successor knows the previous one.
     if (isAsRestored && history.replId2 === restored.replId) history.unshift();
+    if (!role.isReplica) state.awaitsFirstSync = backlog.window === 0;
     backlog.isReplicating = true;
     backlog.window = config.number("repl-backlog-size");
     memory.setU32(STATE_KEEP_EXPIRED, EXPIRED_HIDDEN);

@@ -183,6 +183,11 @@ export class SavedPosition {
     state.restored = undefined;
   }
 
+  /** True if the files had keys or a position. Meaningful only at the end of the load. */
+  get hasLoadedData(): boolean {
+    return this.#loaded !== undefined || this.parts.keyspace.keys.databases.total() > 0;
+  }
+
   /** Call once the role is set. A cluster replica that lacks its master's address acts as a master. */
   confirmRole(): void {
     const { backlog, role, state } = this.parts;

@@ -54,6 +54,8 @@ export class ReplicationState {
    * unconfirmed history may belong to another shard: it is good for a PSYNC, but not for an election.
    */
   historyStatus: "valid" | "unconfirmed" | "lost" = "valid";
+  /** True from becoming a replica with data that no other node shares, until the first sync. */
+  awaitsFirstSync = false;
   /** True if this node, as a replica, has made its own write or skipped a command since the last full sync. */
   mayDifferFromStream = false;
   /** True if the reason is a write that this replica has made on its own (local-writes.ts). */

@@ -16,6 +16,7 @@ test.each([
   const flags = {
     "cluster-enabled": "no",
     "repl-diskless-load": "swapdb",
+    "replica-serve-stale-data": "yes",
     "loading-process-events-interval-bytes": 1024,
   };
   const client = await (await start(scope, flags)).connect();

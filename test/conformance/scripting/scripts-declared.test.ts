@@ -58,7 +58,14 @@ test.each<readonly [state: string, begin: readonly Argument[][], end: readonly A
     [["CONFIG", "SET", "min-replicas-to-write", 1]],
     [["CONFIG", "SET", "min-replicas-to-write", 0]],
   ],
-  ["on a replica", [["REPLICAOF", "127.0.0.1", 1]], [["REPLICAOF", "NO", "ONE"]]],
+  [
+    "on a replica",
+    [
+      ["CONFIG", "SET", "replica-serve-stale-data", "yes"],
+      ["REPLICAOF", "127.0.0.1", 1],
+    ],
+    [["REPLICAOF", "NO", "ONE"]],
+  ],
   [
     "on a stale replica with replica-serve-stale-data no",
     [

@@ -141,20 +141,20 @@ for (const peer of PEERS) {
       expect(await replicatedData(loaded)).toEqual(await replicatedData(master));
     });
 
-    // The peer propagates this request without the operand, which is a syntax error.
+    // The peer propagates this request without the operand, which is a syntax error and causes a full sync.
     await run(master, "SET k GET;SET k v IFEQ GET GET;SET after 1");
     for (const replica of replicas) {
-      await untilCaughtUp(master, replica);
-      expect(await replica.ask("GET", "after")).toBe("1");
+      await eventually(async () => (await replica.ask("GET", "after")) === "1");
+      expect(await replica.ask("GET", "k")).toBe("v");
       expect(await replica.text("INFO", "stats")).toContain("unexpected_error_replies:1");
     }
-    expect(await master.text("INFO", "stats")).toContain(`sync_full:${servers.length}\r`);
+    expect(await master.text("INFO", "stats")).toContain(`sync_full:${2 * servers.length}\r`);
   });
 }
 
 for (const name of ["Redis 7.0", "Valkey"]) {
   test.skipIf(name === "Valkey" && !hasPeer("valkey"))(
-    `${name} gets restored streams, and XNACK causes a warning`,
+    `${name} gets restored streams, and XNACK is refused`,
     async () => {
       const [server, older] = await Promise.all([
         startOurs("8"),
@@ -170,10 +170,7 @@ for (const name of ["Redis 7.0", "Valkey"]) {
       await master.ok("RESTORE", "restored", 0, value.kind === "bulk" ? value.bytes : "");
       await expectReplicated(master, [replica]);
 
-      const hasWarned = (): boolean => server.child.output.includes("may differ: XNACK was propagated");
-      expect(hasWarned()).toBe(false);
-      await run(master, "XNACK s g FATAL IDS 1 1");
-      await eventually(hasWarned, "the master warns about XNACK");
+      expect(await master.ask("XNACK", "s", "g", "FATAL", "IDS", 1, 1)).toStartWith("-NOREPLICAS");
     },
   );
 }

@@ -164,7 +164,12 @@ for (const [name, isMissing, startReplica] of variants(REPLICAS, 0)) {
   test.skipIf(isMissing)(
     `${name} replicates trims and a FLUSHSLOT that are prepared in steps`,
     async () => {
-      const server = await startSlotmesh(scope, { ...FLAGS, "cluster-enabled": "yes", "compat-version": 8 });
+      const server = await startSlotmesh(scope, {
+        ...FLAGS,
+        "cluster-enabled": "yes",
+        "cluster-solo": "yes",
+        "compat-version": 8,
+      });
       const master = await server.connect();
       const replica = await attachReplica(await startReplica(), server);
       for (const policy of ["ACKED", "DELREF"]) {

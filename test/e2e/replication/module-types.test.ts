@@ -28,6 +28,8 @@ afterEach(() => scope.close());
 const CLUSTER = { "cluster-enabled": "yes", "cluster-node-timeout": 600_000 };
 const STANDALONE = { "cluster-enabled": "no" };
 
+const UNCHECKED = { "repl-check-commands": "no" };
+
 const untilText = (client: Client, request: readonly string[], text: string): Promise<true> =>
   eventually(async () => String(await client.must(...request)).includes(text), text);
 
@@ -128,7 +130,10 @@ longTest("an atomic migration and MIGRATE move a large document that is being ch
 });
 
 test("doctor names a standalone Redis replica only while the master has such keys", async () => {
-  const [server, redis] = await Promise.all([startSlotmesh(scope, STANDALONE), startRedis(scope)]);
+  const [server, redis] = await Promise.all([
+    startSlotmesh(scope, { ...STANDALONE, ...UNCHECKED }),
+    startRedis(scope),
+  ]);
   const master = await server.connect();
   const replica = await attachReplica(redis, server);
   await replica.ok("CONFIG", "SET", "requirepass", "unknown to doctor");
@@ -145,7 +150,7 @@ test("doctor names a standalone Redis replica only while the master has such key
 
 test("a Redis cluster node gets neither a failover, also for placement, nor slots with such keys", async () => {
   const servers = await Promise.all([
-    startSlotmesh(scope, CLUSTER),
+    startSlotmesh(scope, { ...CLUSTER, ...UNCHECKED }),
     startRedis(scope, CLUSTER),
     startRedis(scope, CLUSTER),
   ]);

@@ -325,7 +325,7 @@ test("a replica keeps its data if an RDB transfer is truncated or corrupt", asyn
         ),
       );
   });
-  const server = await start("ours");
+  const server = await start("ours", { "replica-serve-stale-data": "yes" });
   const replica = await server.connect();
   await replica.ok("SET", "old", "o");
   await replica.ok("REPLICAOF", "127.0.0.1", master.port);

@@ -44,7 +44,12 @@ export async function untilLinked(sim: Simulation, servers: readonly Server[]): 
 
 /** Starts a server without cluster mode. */
 export function startStandalone(sim: Simulation, number: number, directives?: Directives): Promise<Server> {
-  const defaults = { "cluster-enabled": "no", "repl-diskless-sync-delay": 0, save: "" };
+  const defaults = {
+    "cluster-enabled": "no",
+    "cluster-solo": "yes",
+    "repl-diskless-sync-delay": 0,
+    save: "",
+  };
   return start(sim, new Server(sim, number, { ...defaults, ...directives }));
 }
 

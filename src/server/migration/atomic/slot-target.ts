@@ -42,6 +42,7 @@ export interface SlotTargetParts extends ImportIndexingParts {
   readonly conditions: Conditions;
   readonly databaseScope: DatabaseScope;
   readonly pauses: Pauses;
+  readonly persistence: { requestSave(): () => boolean };
   readonly pinned: PinnedDatabases;
   readonly storedCatalog: StoredCatalog;
 }
@@ -71,6 +72,8 @@ export class SlotTarget {
   #markOffset = 0;
   /** True once the AOF has what the last MARK or TAKE requires. */
   #isOnDisk = (): boolean => true;
+  /** From the first MARK on: true once the RDB file of a node without an AOF has the keys. */
+  #isSaved: (() => boolean) | undefined;
 
   /** @param onPhaseChanged called whenever the phase may have changed */
   constructor(
@@ -88,7 +91,6 @@ export class SlotTarget {
     this.machine = new SlotImport(cluster.state.options.nodeTimeoutMs / 2, monotonicMs());
     importStaging.clearNow(spec.slots);
     this.client = createStreamClient(clients, connection, {
-      failed: () => {}, // the command failed on the source too
       stopped: (cause) => this.handleEvent({ type: "failed", reason: `the source sent ${cause}` }),
       controlRecord: (text) => (text.startsWith(SELECT_RECORD) ? this.#select(text) : this.#stageIndex(text)),
     });
@@ -132,13 +134,19 @@ export class SlotTarget {
 
   tick(): void {
     const { source, slots } = this.spec;
-    const reason = checkCanImport(this.cluster.state, slots, source)?.error ?? this.#checkAof();
+    const reason = checkCanImport(this.cluster.state, slots, source)?.error ?? this.#checkDisk();
+    if (this.#isSaving) this.machine.onData(monotonicMs()); // the source has nothing to send until the reply
     this.handleEvent(reason === undefined ? { type: "tick" } : { type: "failed", reason });
   }
 
-  /** Returns the reason to give up. The transfer waits for the AOF, and would otherwise wait forever. */
-  #checkAof(): string | undefined {
-    const { aofError } = this.parts.conditions;
+  get #isSaving(): boolean {
+    return this.#isSaved?.() === false;
+  }
+
+  /** Returns the reason to give up. The transfer waits for the disk, and would otherwise wait forever. */
+  #checkDisk(): string | undefined {
+    const { aofError, hasSaveFailed } = this.parts.conditions;
+    if (this.#isSaving && hasSaveFailed.value) return "the target cannot save its RDB file: see its log";
     if (aofError === undefined) this.#aofWorkedAtMs = monotonicMs();
     const hasFailed = monotonicMs() - this.#aofWorkedAtMs > MAX_AOF_FAILURE_MS;
     return hasFailed ? `the target cannot write its AOF: ${aofError}` : undefined;
@@ -206,7 +214,10 @@ export class SlotTarget {
     // writes follow, and `appendfsync` decides whether TAKE waits for them.
     if (event.type === "marked" || event.type === "takeRequested")
       this.#isOnDisk = this.parts.waiters.syncAof(event.type === "marked");
-    if (event.type === "marked") this.#markOffset = this.parts.backlog.end;
+    if (event.type === "marked") {
+      this.#markOffset = this.parts.backlog.end;
+      this.#isSaved ??= this.parts.persistence.requestSave();
+    }
     this.#applyEffects(this.machine.step(event, monotonicMs()));
     if (this.machine.phase !== phase) this.times.updatedAtMs = nowMs();
     this.onPhaseChanged();
@@ -221,8 +232,10 @@ export class SlotTarget {
           this.#send(effect.line);
           break;
         case "waitForReplicas":
-          waiters.whenAcknowledged(effect.withinMs, this.#isOnDisk, (isAcknowledged) =>
-            this.handleEvent({ type: isAcknowledged ? "replicasCaughtUp" : "lagging" }),
+          waiters.whenAcknowledged(
+            effect.withinMs,
+            () => this.#isOnDisk() && !this.#isSaving,
+            (isAcknowledged) => this.handleEvent({ type: isAcknowledged ? "replicasCaughtUp" : "lagging" }),
           );
           break;
         case "measureIndexing":

@@ -225,15 +225,6 @@ pairScenario("writes that missed the master's AOF cause a full sync", async (pai
   await pair.expectSync("full");
 });
 
-pairScenario("a restart repairs a replica on which a command of the master has failed", async (pair) => {
-  const { master, replica, sim } = pair;
-  await master.must("EVAL", "redis.set_repl(redis.REPL_AOF) redis.call('set', 'missing', 1)", 0);
-  await master.must("RENAME", "missing", "renamed");
-  await untilInfo(sim, replica, "stats", "unexpected_error_replies", "1");
-  await shutDown(sim, replica);
-  await pair.expectSync("full");
-});
-
 scenario("a solo cluster node that has served a full sync expires keys after a restart", async (sim) => {
   const solo = await startStandalone(sim, 1, { ...AOF, "cluster-enabled": "yes" });
   await solo.must("SET", "short", 1, "PX", 60_000);

@@ -15,6 +15,8 @@ import {
   scenario,
   start,
   startCluster,
+  untilInfo,
+  untilMigrationEnds,
   untilPromoted,
   untilState,
 } from "../steps.ts";
@@ -36,6 +38,51 @@ test.each(["everysec", "no"])("imported keys survive a power failure with append
     await cluster.untilHealthy();
     expect(await target!.call("CLUSTER", "COUNTKEYSINSLOT", SLOT)).toBe(KEY_COUNT);
   });
+});
+
+const SNAPSHOTS = { appendonly: "no", save: "3600 1" };
+
+async function startWithKeys(sim: Simulation): Promise<Cluster> {
+  const cluster = await Cluster.start(sim, { directives: SNAPSHOTS });
+  for (let i = 0; i < KEY_COUNT; i++) await cluster.retry(cluster.servers[0]!, "SET", `{${TAG}}${i}`, "x");
+  return cluster;
+}
+
+scenario("a target without an AOF saves before it takes a slot, however long that takes", async (sim) => {
+  const cluster = await startWithKeys(sim);
+  const [source, target] = cluster.servers;
+  await target!.must("CONFIG", "SET", "rdb-key-save-delay", 400_000);
+  await beginAtomicMigration(source!, target!, SLOT);
+  const hasMoved = async () => (await migrationStates(source!))?.[0] === "success";
+  await sim.until("the slot has moved", hasMoved, 60_000);
+  target!.losePower();
+  target!.start();
+  await cluster.untilHealthy();
+  expect(await target!.call("CLUSTER", "COUNTKEYSINSLOT", SLOT)).toBe(KEY_COUNT);
+});
+
+scenario("the source keeps a slot whose target cannot save", async (sim) => {
+  const [source, target] = (await startWithKeys(sim)).servers;
+  const writeAt = target!.volume.writeAt.bind(target!.volume);
+  const fault = spyOn(target!.volume, "writeAt").mockImplementation((file, from, bytes) => {
+    if (Buffer.from(bytes).includes("REDIS00")) throw systemError("ENOSPC", "write");
+    return writeAt(file, from, bytes);
+  });
+  await beginAtomicMigration(source!, target!, SLOT);
+  expect((await untilMigrationEnds(sim, source!))["message"]).toContain("cannot save its RDB file");
+  fault.mockRestore();
+  expect(await source!.call("GET", `{${TAG}}0`)).toBe("x");
+});
+
+scenario("a target without an AOF saves a slot that it has received key by key", async (sim) => {
+  const cluster = await startWithKeys(sim);
+  const [source, target] = cluster.servers;
+  await migrateKeyByKey(cluster, source!, target!, SLOT);
+  await untilInfo(sim, target!, "persistence", "rdb_changes_since_last_save", "0");
+  target!.kill();
+  target!.start();
+  await cluster.untilHealthy();
+  expect(await target!.call("CLUSTER", "COUNTKEYSINSLOT", SLOT)).toBe(KEY_COUNT);
 });
 
 scenario("a source does not serve a migrated slot after a power failure", async (sim) => {

@@ -175,10 +175,10 @@ class MigratingSlot {
     this.#rdb = rdbOf(source);
     this.#pendingWrites = [];
     for (let i = 0; i < KEYS; i++) {
-      const requests = random.chance(0.2)
-        ? [["MULTI"], randomWrite(random, this.tag), randomWrite(random, this.tag), ["EXEC"]]
-        : [randomWrite(random, this.tag)];
-      for (const request of requests) void peer.ask(...request);
+      const isTransaction = random.chance(0.2);
+      const writes = Array.from({ length: isTransaction ? 2 : 1 }, () => randomWrite(random, this.tag));
+      const logged = writes.filter((request) => !peer.ask(...request).startsWith("-"));
+      const requests = isTransaction ? [["MULTI"], ...logged, ["EXEC"]] : logged;
       this.#pendingWrites.push(Buffer.concat(requests.map((words) => encodeRequest(words))));
     }
     this.#source = source;

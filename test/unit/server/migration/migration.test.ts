@@ -86,7 +86,7 @@ describe("a key in flight", () => {
   test("expires on a writable replica after MIGRATE COPY has ended", async () => {
     const { node, target, mover, other } = await createFixture();
     const master = await FakeTarget.start(scope);
-    other.must("CONFIG", "SET", "replica-read-only", "no");
+    other.must("CONFIG", "SET", "replica-read-only", "no", "replica-serve-stale-data", "yes");
     other.must("REPLICAOF", "127.0.0.1", master.port);
     other.must("SET", "k", 1, "PX", LONG_MS);
     mover.must("MIGRATE", "127.0.0.1", target.port, "k", 0, 10 * LONG_MS, "COPY");
@@ -460,6 +460,7 @@ test("a node that becomes a replica aborts MIGRATE and keeps the key", async () 
     "the connection is closed",
   );
   expect(node.layers.migration.migration.inFlight.isEmpty).toBe(true);
+  other.must("REPLICAOF", "NO", "ONE");
   expect(other.ask("EXISTS", "k")).toBe(":1\r\n");
 });
 

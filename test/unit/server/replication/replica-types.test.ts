@@ -24,7 +24,10 @@ function run(node: Node, ...requests: string[]): Node {
 }
 
 const masterAfter = (...requests: string[]): Node =>
-  run(bareNode(scope, { save: "", "repl-diskless-sync-delay": "0" }), ...requests);
+  run(
+    bareNode(scope, { save: "", "repl-diskless-sync-delay": "0", "repl-check-commands": "no" }),
+    ...requests,
+  );
 
 function requestSync(node: Node, announcement: string, port = 7001): Peer {
   const replica = new Peer(node);
@@ -159,7 +162,7 @@ test("a failed write stops a replica, unless the replica evicts keys", () => {
   const node = masterAfter("JSON.SET doc $ []", "REPLICAOF 127.0.0.1 0");
   expect(stopOf(node, APPEND_TO_MISSING)).toContain("a JSON.ARRAPPEND that fails here");
   expect(stopOf(node, "MULTI", APPEND_TO_MISSING, "EXEC")).toContain("a JSON.ARRAPPEND that fails here");
-  run(node, "CONFIG SET replica-ignore-maxmemory no maxmemory-policy allkeys-random maxmemory 1", "GET doc");
+  run(node, "CONFIG SET replica-ignore-maxmemory no maxmemory-policy allkeys-random maxmemory 1", "PING");
   expect(stopOf(node, "JSON.ARRAPPEND doc $ 1")).toBeUndefined();
   expect(logOf(node).match(/CRITICAL.*json.arrappend/g)).toHaveLength(3);
 });
@@ -167,10 +170,12 @@ test("a failed write stops a replica, unless the replica evicts keys", () => {
 test("a write in a form that slotmesh lacks stops a replay that may have other data", () => {
   const node = masterAfter("JSON.SET doc $ []", "REPLICAOF 127.0.0.1 0");
   node.replication.state.hasLocalWrites = true;
+  run(node, "CONFIG SET replica-ignore-maxmemory no");
   expect(stopOf(node, APPEND_TO_MISSING)).toBeUndefined();
   const requests = [
     "BF.INSERT filter TIGHTENING 0.5 ITEMS a",
     "JSON.TOGGLE doc",
+    "ZADD z UNKNOWN 1 a",
     "JSON.SET doc $ 1 UNKNOWN",
     "JSON.SET doc $ Infinity",
   ];

@@ -53,7 +53,7 @@ test("a replica with data stores no key of a full sync before the transfer is co
     scope,
     (socket) => void socket.write(fullResyncReply(rdb).subarray(0, -20)),
   );
-  const node = bareNode(scope);
+  const node = bareNode(scope, { "replica-serve-stale-data": "yes" });
   const peer = new Peer(node);
   peer.must("SET", "own", "x");
   node.replication.transitions.becomeReplica("127.0.0.1", master.port);
@@ -197,6 +197,8 @@ test.each([
   ["CLIENT REPLY", ["CLIENT", "REPLY", "ON"]],
   ["a read command", ["GET", "old"]],
   ["an unknown command", ["NONE"]],
+  ["a write that finds another type", ["LPUSH", "old", "x"]],
+  ["a write with an unknown option", ["SET", "k", "v", "NONE"]],
 ])("%s in the replication stream closes the link and causes a full sync", async (_what, request) => {
   let kept: string | undefined;
   const master = await startFakeMaster(scope, (socket, turn) => {
@@ -206,7 +208,7 @@ test.each([
       socket.on("close", () => (kept = new Peer(node).ask("GET", "wrong")));
     } else socket.write(encodeRequest(["SET", "new", "n"]));
   });
-  const node = bareNode(scope);
+  const node = bareNode(scope, { "replica-serve-stale-data": "yes" });
   node.onShutdown = () => {
     throw new Error("the master shut down the replica");
   };

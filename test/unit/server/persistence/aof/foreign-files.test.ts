@@ -90,7 +90,12 @@ test.each([
   expect(readdirSync(node.directory)).not.toContain("appendonlydir");
 });
 
-test("a command that a peer logged with a syntax error is counted and skipped", () => {
+test("a write with an unknown option stops the load", () => {
+  const node = nodeWith({ "appendonly.aof": aofOf(["ZADD", "z", "UNKNOWN", "1", "a"]) });
+  expect(() => loadDump(node)).toThrow("a ZADD that fails here");
+});
+
+test("a SET that a peer logged with a syntax error is counted and skipped", () => {
   const node = nodeWith({ "appendonly.aof": aofOf(["SET", "k", "v", "IFEQ"], ["SET", "after", "1"]) });
   loadDump(node);
   const peer = new Peer(node);
