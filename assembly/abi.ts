@@ -122,6 +122,10 @@ export const STATE_LACKED_PAGES = 332;
 export const STATE_COMMAND_MS = 336;
 /** u32: non-zero if the client's next request may reach another process (keyspace/cursortag.ts). */
 export const STATE_TAGS_CURSORS = 344;
+/** u32: has the current generation of writes in its low 16 bits (keyspace/generations.ts). 0 if no reply waits for writes. */
+export const STATE_GENERATION = 984;
+/** u32: how many generations ago the last write occurred that the running batch may reveal. */
+export const STATE_REVEALED_AGE = 988;
 /** u32: the number of prefixes in STATE_KEY_FILTER. With none, every modified key is reported. */
 export const STATE_KEY_FILTER_COUNT = 1004;
 /** Up to MAX_KEY_PREFIXES prefixes (keyspace/keyfilter.ts) of KEY_PREFIX_BYTES each: | length u8 | bytes | */
@@ -207,12 +211,14 @@ export const TRIMS_ONLY = 1;
 export const TRIMS_AFTER_ADDING = 2;
 
 export const PAGE_BYTES = 65536;
-/** Not a client's write: a read, a background task, or data from a master or a file. */
+/** Not a client's write: a background task, a command of the server, or data from a master or a file. */
 export const WRITE_NONE = 0;
+/** Like WRITE_NONE, and only expiry modifies a key. */
+export const READ_ONLY = 1;
 /** A write that a full node admits, such as LPOP or EXPIRE. */
-export const WRITE_CHANGES = 1;
+export const WRITE_CHANGES = 2;
 /** A write with the `denyoom` flag. */
-export const WRITE_ADDS = 2;
+export const WRITE_ADDS = 3;
 
 // --- Return value of an engine command ---------------------------------------------------------------------
 // n >= 0: success. The reply is in the arena and n is the number of changes (0 = nothing to propagate).

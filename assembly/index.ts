@@ -30,6 +30,7 @@ export {
   prepareDatabase,
   swapDatabases,
 } from "./keyspace/database";
+export { beginRevealing, noteKeyspaceChange } from "./keyspace/generations";
 export { moveSlot } from "./keyspace/moveslot";
 export { flushDatabase, flushSlot, slotKeys } from "./keyspace/flush";
 export { resetReleasedObjects, releaseWaiting, releasedObjects, waitingObjects } from "./keyspace/lazyfree";

@@ -12,6 +12,7 @@ import { record } from "../keyspace/events";
 import { canExpire, hasExpired, lookup } from "../keyspace/expiry";
 import { FieldSchedule } from "../keyspace/fieldschedule";
 import { isBeingSerialised } from "../keyspace/pins";
+import { Generations } from "../keyspace/generations";
 import { TimedHash } from "../kinds/timedhash";
 import { Deadlines } from "../table/deadlines";
 import { Entry } from "../table/entry";
@@ -72,6 +73,7 @@ function expireIfDue(entry: usize, field: usize, length: u32): void {
 function finish(entry: usize, kind: u32): NewAddress {
   if (deleted == 0) return entry;
   countAsExpired(deleted);
+  Generations.noteChange(entry);
   record(kind, Entry.key(entry), Entry.keyLength(entry));
   if (countFields(entry) != 0) return shrinkHash(entry);
   finishRemoval(slotOf(Entry.key(entry), Entry.keyLength(entry)), entry);

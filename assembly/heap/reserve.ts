@@ -13,7 +13,7 @@ import {
   STATE_RESERVE_PAGES,
   STATE_WRITE_KIND,
   WRITE_ADDS,
-  WRITE_NONE,
+  WRITE_CHANGES,
 } from "../abi";
 import { CLASS, KIND, LARGE, PAGE_SHIFT, Page, availablePages } from "./pages";
 import { reclaim } from "./reclaim";
@@ -96,7 +96,7 @@ export function mayTake(length: u32, blockPages: u32): bool {
 
 function requiredPages(length: u32, blockPages: u32, largestBlock: u32): u32 {
   const kind = load<u32>(STATE_WRITE_KIND);
-  if (kind == WRITE_NONE) return length;
+  if (kind < <u32>WRITE_CHANGES) return length;
   const block = max(largestBlock, blockPages);
   const forBuffer = block - min(block, bufferPages);
   // EXPIRE and RENAME copy a string and then free the original, so they may borrow the pages for the buffer.
@@ -106,7 +106,7 @@ function requiredPages(length: u32, blockPages: u32, largestBlock: u32): u32 {
 /** Returns the pages of the reserve's fixed part that the running command must leave. */
 function keptPages(): u32 {
   const kind = load<u32>(STATE_WRITE_KIND);
-  return kind == WRITE_NONE ? 0 : load<u32>(STATE_RESERVE_PAGES) >> (kind == WRITE_ADDS ? 1 : 2);
+  return kind < <u32>WRITE_CHANGES ? 0 : load<u32>(STATE_RESERVE_PAGES) >> (kind == WRITE_ADDS ? 1 : 2);
 }
 
 /**

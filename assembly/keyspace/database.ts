@@ -13,6 +13,7 @@ import { ALL_DATABASES, SLOT_COUNT, STATE_DB } from "../abi";
 import { alloc } from "../heap/heap";
 import { TableRecord } from "../table/record";
 import { FieldSchedule } from "./fieldschedule";
+import { noteKeyspaceChange } from "./generations";
 import { markDatabase, markSlot, markSwap } from "./unreported";
 
 const RECORD: u32 = 1088;
@@ -107,6 +108,7 @@ export function prepareDatabase(index: u32): bool {
 export function detachDirectory(db: usize): usize {
   const directory = Database.directory(db);
   if (Database.keys(db) != 0) markDatabase(Database.index(db));
+  noteKeyspaceChange();
   FieldSchedule.clearDatabase(Database.index(db));
   memory.fill(db, 0, RECORD);
   return directory;
@@ -119,6 +121,7 @@ export function detachSlot(db: usize, slot: u32): u32 {
   Database.countExpiring(db, slot, -(<i32>Slot.expiring(record)));
   Database.count(db, slot, -(<i32>keys));
   markSlot(Database.index(db), slot);
+  noteKeyspaceChange();
   FieldSchedule.clearSlot(Database.index(db), slot);
   TableRecord.setRoot(record, 0);
   TableRecord.setBuckets(record, 0);
@@ -129,6 +132,7 @@ export function detachSlot(db: usize, slot: u32): u32 {
 export function swapDatabases(a: u32, b: u32): void {
   if (a >= <u32>ALL_DATABASES || b >= <u32>ALL_DATABASES || a == b) return;
   markSwap(min(a, b), max(a, b));
+  noteKeyspaceChange();
   FieldSchedule.swapDatabases(a, b);
   memory.copy(SWAP, Database.at(a), RECORD);
   memory.copy(Database.at(a), Database.at(b), RECORD);

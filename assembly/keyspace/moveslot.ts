@@ -6,6 +6,7 @@ import { Database, slotForInsert } from "./database";
 import { retireDatabase, retireSlot } from "./lazyfree";
 import { TableRecord } from "../table/record";
 import { FieldSchedule } from "./fieldschedule";
+import { noteKeyspaceChange } from "./generations";
 import { markMove } from "./unreported";
 
 /**
@@ -29,6 +30,7 @@ export function moveSlot(slot: u32, fromDatabase: u32, toDatabase: u32): i32 {
   FieldSchedule.moveSlot(slot, fromDatabase, toDatabase);
   const keys = <i32>TableRecord.count(moved);
   const expiring = <i32>TableRecord.spare(moved);
+  noteKeyspaceChange();
   if (keys != 0) markMove(slot, fromDatabase, toDatabase);
   Database.count(from, slot, -keys);
   Database.countExpiring(from, slot, -expiring);

@@ -9,6 +9,7 @@ import { Database, slotForInsert } from "./database";
 import { ENTRIES } from "../table/element";
 import { Entry } from "../table/entry";
 import { Events } from "./events";
+import { Generations } from "./generations";
 import { growIfFull, shrink } from "../table/growth";
 import { hashOf } from "../base/siphash";
 import { free } from "../heap/heap";
@@ -42,6 +43,7 @@ export function setKnownHash(key: usize, length: u32, hash: u64): void {
 export function find(slot: u32, key: usize, length: u32): usize {
   const hash = key == knownKey && length == knownLength && key != 0 ? knownHash : hashOf(key, length);
   foundHash = hash;
+  Generations.noteLookup(hash);
   const record = Database.slot(Database.selected(), slot);
   if (record == 0) return 0;
   if (TableRecord.buckets(record) == 0) return 0;
@@ -137,6 +139,7 @@ export function unlinkFound(slot: u32): usize {
  */
 export function removeAt(db: usize, slot: u32, first: usize, cell: usize): usize {
   const entry = takeFromChain(first, cell);
+  Generations.noteChange(entry);
   Events.removing(entry);
   Unreported.noteKey(slot);
   if (TimedHash.is(entry)) FieldSchedule.remove(entry, Database.index(db));

@@ -81,7 +81,6 @@ function createNode({ dir, config: directives, password, changes = {} }: StartMe
     throw new StartError(
       "openServer needs its own default user: remove aclfile or 'user default' from config",
     );
-  created.aof.writer.requireWriteBeforeReply();
   return created;
 }
 

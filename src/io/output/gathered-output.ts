@@ -13,12 +13,14 @@ export interface Outlet {
   firstRun?: number;
   /** Bytes that wait at the reply barrier, which maintains this count. */
   barrierBytes?: number;
+  /** The newest generation of writes that its output may reveal. The reply barrier maintains it. */
+  generation?: number;
   readonly isClosed?: boolean;
 }
 
 export interface OutputBuffer {
-  /** True if output that is sent now waits only for the write batch. */
-  readonly isPassing: boolean;
+  /** Returns true if a destination's next output would wait only for the write batch. Default: true. */
+  isPassing?(outlet: Outlet): boolean;
   /** Buffers bytes for a later write. Returns false if the caller must write them now. */
   take(outlet: Outlet, bytes: Uint8Array, from: number, to: number): boolean;
   /** Calls `then` once everything buffered so far has been written. */

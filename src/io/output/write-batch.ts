@@ -20,7 +20,6 @@ const LONG_BYTES = 16_384;
 const MAX_DIRECT_WRITES = 32;
 
 export class WriteBatch implements OutputBuffer {
-  readonly isPassing = true;
   readonly scheduler = new WriteScheduler();
   #beforeWriteHooks: readonly (() => void)[] = [];
   readonly #gathered = new GatheredOutput(CAPACITY_BYTES);
@@ -60,8 +59,7 @@ export class WriteBatch implements OutputBuffer {
   }
 
   /**
-   * Registers a hook that runs before any output is written (see server/connections/reply-barrier.ts). The
-   * hook is removed when the caller's fault domain ends.
+   * Registers a hook that runs before any output is written. The hook is removed when the caller's fault domain ends.
    * @returns a function that removes the hook
    */
   beforeWrite(work: () => void): () => void {

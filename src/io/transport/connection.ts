@@ -151,6 +151,7 @@ export class Connection implements Outlet, Resource, SocketReader, SocketReceive
   hasPriority = false;
   firstRun = NO_RUN;
   barrierBytes = 0;
+  generation = 0;
 
   #handler: ConnectionHandler | undefined;
   #polled: PolledSocket | undefined;
@@ -342,7 +343,7 @@ export class Connection implements Outlet, Resource, SocketReader, SocketReceive
 
   /** True if `sendZeroCopy` may be called now: no output is waiting for a condition or an injected delay. */
   get canSendZeroCopy(): boolean {
-    return this.output.isPassing && this.delay === undefined;
+    return this.output.isPassing?.(this) !== false && this.delay === undefined;
   }
 
   /**

@@ -10,9 +10,11 @@ import { ReplyBarrier } from "./reply-barrier.ts";
 import { ReplyOutput } from "./reply-output.ts";
 import { applySourceAddress } from "./source-address.ts";
 import { NodeTls } from "./tls.ts";
+import { WriteGenerations } from "./write-generations.ts";
 
 export interface ConnectionsLayer {
   readonly users: Users;
+  readonly generations: WriteGenerations;
   readonly replyBarrier: ReplyBarrier;
   readonly clients: Clients;
   readonly output: ReplyOutput;
@@ -30,7 +32,8 @@ export function createConnections({ base }: { readonly base: BaseLayer }): Conne
   limitClients(config, log);
   applySourceAddress(config, domain, log);
   const users = configuredUsers(config, commands, undefined, (text) => log.warn(text));
-  const replyBarrier = new ReplyBarrier();
+  const generations = new WriteGenerations(memory);
+  const replyBarrier = new ReplyBarrier(generations);
   const clients = new Clients({ config, log, replyBarrier, requests, stats, users });
   const output = new ReplyOutput(config, memory, replies, reply);
   const logs = new Logs(backlog);
@@ -45,6 +48,7 @@ export function createConnections({ base }: { readonly base: BaseLayer }): Conne
   const tlsPorts = new Ports({ config, directory, domain, log }, tlsOptions);
 
   links.declare(clients, "frame", "dispatcher", "bus");
+  links.declare(generations, "frame");
   links.declare(logs, "aof");
-  return { users, replyBarrier, clients, output, logs, ports, tls, tlsPorts };
+  return { users, generations, replyBarrier, clients, output, logs, ports, tls, tlsPorts };
 }

@@ -3,14 +3,17 @@
 //
 //   subscriptions  all publishing nodes know the client's subscriptions (per client, in cluster mode)
 //   acks           enough replicas have acknowledged the log (`cluster-write-acks`)
-//   fsync          the AOF is on disk (`appendfsync always`)
-//   write          the AOF is written (other fsync policies); runs before the write batch is flushed
+//   aof            the AOF is written, and with `appendfsync always` on disk
 //
-// Each of the first three is a queue. A reply may reveal what other clients wrote, so nothing in a queue
-// overtakes anything else. The condition's owner seals the queued replies with the log offset that they
-// depend on, and reports each offset that it reaches. A queue without a condition passes output through.
+// Each condition is a queue of batches. The condition's owner seals a batch with the log offset that covers all writes so
+// far, and reports each offset that it reaches. A queue without a condition passes output through.
+//
+// Output waits only for the writes that it may reveal (write-generations.ts). It joins the first batch that covers their
+// generation, and passes the queue if that generation is committed. A connection's generation never decreases, so its
+// output stays in order.
 import { GatheredOutput, type Outlet, type OutputBuffer } from "../../io/output/gathered-output.ts";
 import { writeBatch } from "../../io/output/write-batch.ts";
+import type { WriteGenerations } from "./write-generations.ts";
 
 /** A longer reply gets its own buffer. */
 const LONG_BYTES = 16_384;
@@ -18,8 +21,8 @@ const MAX_SPARE_BUFFERS = 4;
 
 export interface ReplyCondition {
   /**
-   * Returns true if a reply may pass an empty queue now. If this method is absent, all output waits for the
-   * next release, and so does a graceful close.
+   * Returns true if any output may pass an empty queue now. If this method is absent, output that depends on the
+   * current generation waits for the next release, and so does a graceful close.
    */
   isMet?(): boolean;
   /** Called whenever output is queued. The owner must seal and release it later. */
@@ -29,10 +32,13 @@ export interface ReplyCondition {
 /** Replies, or an `afterAll` callback. */
 type Part = GatheredOutput | (() => void);
 
-interface SealedBatch {
-  readonly requiredOffset: number;
-  parts: readonly Part[];
-  readonly count: number;
+class Batch {
+  parts: Part[] = [];
+  /** Number of replies and callbacks. */
+  count = 0;
+  /** Set when the batch is sealed: the log up to `requiredOffset` has all writes up to `generation`. */
+  requiredOffset = Infinity;
+  generation = -Infinity;
 }
 
 function uncount(outlet: Outlet, from: number, to: number): void {
@@ -41,16 +47,21 @@ function uncount(outlet: Outlet, from: number, to: number): void {
 
 export class ReplyQueue implements OutputBuffer {
   byteCount = 0;
-  /** Number of queued replies. The replies to one pipeline may count as one. */
+  /** Number of queued replies and callbacks. The replies to one pipeline may count as one. */
   count = 0;
+  /** The last connection whose output has passed the condition without waiting. The owner may reset it. */
+  lastPassed: Outlet | undefined;
   #condition: ReplyCondition | undefined;
-  #unsealed: Part[] = [];
-  #unsealedCount = 0;
-  readonly #sealed: SealedBatch[] = [];
+  #unsealed = new Batch();
+  readonly #sealed: Batch[] = [];
+  /** All writes up to this generation meet the condition. */
+  #committed = -Infinity;
   readonly #spare: GatheredOutput[] = [];
 
+  /** @param generations undefined if all output waits for the condition */
   constructor(
     public next: OutputBuffer,
+    private readonly generations: WriteGenerations | undefined,
     private readonly longBytes = LONG_BYTES,
   ) {}
 
@@ -59,46 +70,58 @@ export class ReplyQueue implements OutputBuffer {
   }
 
   get isEmpty(): boolean {
-    return this.#unsealed.length + this.#sealed.length === 0;
+    return this.count === 0;
   }
 
-  get isPassing(): boolean {
-    return this.#unmetCondition === undefined && this.next.isPassing;
-  }
-
-  /** The condition for which new output must wait. Undefined if output passes this queue now. */
-  get #unmetCondition(): ReplyCondition | undefined {
+  /** Returns true if output that reveals the writes up to `generation` passes this queue now. */
+  passes(generation: number): boolean {
     const condition = this.#condition;
-    return condition !== undefined && this.isEmpty && condition.isMet?.() === true ? undefined : condition;
+    if (condition === undefined || generation <= this.#committed) return true;
+    return this.isEmpty && condition.isMet?.() === true;
   }
 
   /** Sets the condition. `undefined` removes it and releases all output. */
   register(condition: ReplyCondition | undefined): void {
     this.#condition = condition;
     if (condition === undefined) this.releaseAll();
+    else this.generations?.restart();
   }
 
   take(outlet: Outlet, bytes: Uint8Array, from: number, to: number): boolean {
-    const condition = this.#unmetCondition;
+    const condition = this.#condition;
     if (condition === undefined) return this.next.take(outlet, bytes, from, to);
+    const generation = outlet.generation!;
+    if (this.passes(generation)) {
+      this.lastPassed = outlet;
+      return this.next.take(outlet, bytes, from, to);
+    }
     const length = to - from;
     this.byteCount += length;
     outlet.barrierBytes = (outlet.barrierBytes ?? 0) + length;
+    const batch = this.#batchFor(generation);
     this.count++;
-    this.#unsealedCount++;
+    batch.count++;
     condition.onQueued();
-    const last = this.#unsealed.at(-1);
+    const last = batch.parts.at(-1);
     if (last instanceof GatheredOutput && last.add(outlet, bytes, from, to)) return true;
-    const buffer = this.#bufferFor(length, last instanceof GatheredOutput ? last.length : 0);
-    this.#unsealed.push(buffer);
+    const buffer = this.#bufferFor(batch, length, last instanceof GatheredOutput ? last.length : 0);
+    batch.parts.push(buffer);
     return buffer.add(outlet, bytes, from, to);
   }
 
-  #bufferFor(length: number, previousLength: number): GatheredOutput {
+  /** Returns the first batch that covers a generation. The search starts at the end, where most output belongs. */
+  #batchFor(generation: number): Batch {
+    const sealed = this.#sealed;
+    let at = sealed.length;
+    while (at > 0 && sealed[at - 1]!.generation >= generation) at--;
+    return at < sealed.length ? sealed[at]! : this.#unsealed;
+  }
+
+  #bufferFor(batch: Batch, length: number, previousLength: number): GatheredOutput {
     if (length > this.longBytes) return new GatheredOutput(length);
     const spare = this.#spare.pop();
     if (spare !== undefined) return spare;
-    if (this.#sealed.length + this.#unsealed.length < MAX_SPARE_BUFFERS) return new GatheredOutput();
+    if (this.#sealed.length + batch.parts.length < MAX_SPARE_BUFFERS) return new GatheredOutput();
     // The queue is stalled. A full-size buffer per batch would take far more memory than the limits count.
     return new GatheredOutput(Math.min(2 * (length + previousLength), LONG_BYTES));
   }
@@ -111,29 +134,37 @@ export class ReplyQueue implements OutputBuffer {
       this.byteCount -= part.length - rest.length;
       return rest.length === 0 ? [] : [rest];
     };
-    for (const batch of this.#sealed) batch.parts = batch.parts.flatMap(compact);
-    this.#unsealed = this.#unsealed.flatMap(compact);
+    for (const batch of [...this.#sealed, this.#unsealed]) batch.parts = batch.parts.flatMap(compact);
   }
 
   afterAll(then: () => void): void {
     const condition = this.#condition;
     if (condition === undefined || (this.isEmpty && condition.isMet !== undefined))
       return this.next.afterAll(then);
-    this.#unsealed.push(then);
+    this.#unsealed.parts.push(then);
+    this.#unsealed.count++;
+    this.count++;
     condition.onQueued();
   }
 
-  /** Records that the output queued since the last call depends on the log up to `requiredOffset`. */
+  /** Records that the log up to `requiredOffset` has all writes so far, and ends the current batch. */
   seal(requiredOffset: number): void {
-    if (this.#unsealed.length + this.#unsealedCount === 0) return;
-    this.#sealed.push({ requiredOffset, parts: this.#unsealed, count: this.#unsealedCount });
-    this.#unsealed = [];
-    this.#unsealedCount = 0;
+    const batch = this.#unsealed;
+    // An empty batch only commits its generation, and a stalled queue must not collect such batches.
+    if (batch.count === 0 && this.#sealed.length > 0) return;
+    batch.requiredOffset = requiredOffset;
+    batch.generation = this.generations?.seal() ?? -Infinity;
+    this.#sealed.push(batch);
+    this.#unsealed = new Batch();
   }
 
   /** Releases, in order, the sealed output that depends on no more than `reachedOffset`. */
   release(reachedOffset: number): void {
-    const parts = this.#remove(reachedOffset);
+    const firstPending = this.#sealed.findIndex(({ requiredOffset }) => requiredOffset > reachedOffset);
+    const batchCount = firstPending < 0 ? this.#sealed.length : firstPending;
+    if (batchCount === 0) return;
+    this.#committed = this.#sealed[batchCount - 1]!.generation;
+    const parts = this.#remove(batchCount);
     if (parts.length === 0) return;
     // Output that has waited does not wait again in the write batch, but must not overtake the batch.
     const next = this.next === writeBatch ? undefined : this.next;
@@ -156,7 +187,7 @@ export class ReplyQueue implements OutputBuffer {
   /** Removes all output without sending it, and all callbacks without running them. */
   discard(): readonly Part[] {
     this.seal(0);
-    return this.#remove(Infinity);
+    return this.#remove(this.#sealed.length);
   }
 
   /** Discards the replies but passes the callbacks on. Returns the connections that have lost a reply. */
@@ -169,9 +200,8 @@ export class ReplyQueue implements OutputBuffer {
     return outlets;
   }
 
-  #remove(reachedOffset: number): readonly Part[] {
-    const firstPending = this.#sealed.findIndex(({ requiredOffset }) => requiredOffset > reachedOffset);
-    const batches = this.#sealed.splice(0, firstPending < 0 ? this.#sealed.length : firstPending);
+  #remove(batchCount: number): readonly Part[] {
+    const batches = this.#sealed.splice(0, batchCount);
     for (const { count } of batches) this.count -= count;
     const removed = batches.length === 1 ? batches[0]!.parts : batches.flatMap(({ parts }) => parts);
     for (const part of removed) {
@@ -184,28 +214,26 @@ export class ReplyQueue implements OutputBuffer {
 }
 
 export class ReplyBarrier {
-  readonly fsync = new ReplyQueue(writeBatch);
-  readonly acks = new ReplyQueue(this.fsync);
+  readonly aof: ReplyQueue;
+  readonly acks: ReplyQueue;
   /** The sequence number of the last subscription of each client that waits for a confirmation. */
   readonly #unconfirmed = new Map<ClientOutput, number>();
-  #removeWriteHook: (() => void) | undefined;
   /** An upper bound of the queued output of closed connections. */
   #closedBytes = 0;
+
+  constructor(readonly generations: WriteGenerations) {
+    this.aof = new ReplyQueue(writeBatch, generations);
+    this.acks = new ReplyQueue(this.aof, generations);
+  }
 
   /** No client's limit covers the output of a closed connection, so it may fill at most half of the queues. */
   onClosed(output: ClientOutput, barrierBytes: number): void {
     this.#unconfirmed.delete(output);
     this.#closedBytes += barrierBytes;
-    if (this.#closedBytes * 2 <= this.acks.byteCount + this.fsync.byteCount) return;
+    if (this.#closedBytes * 2 <= this.acks.byteCount + this.aof.byteCount) return;
     this.#closedBytes = 0;
     this.acks.dropClosed();
-    this.fsync.dropClosed();
-  }
-
-  /** Calls `write` before any output is written to a socket. `undefined` removes this condition. */
-  requireWrite(write: (() => void) | undefined): void {
-    this.#removeWriteHook?.();
-    this.#removeWriteHook = write && writeBatch.beforeWrite(write);
+    this.aof.dropClosed();
   }
 
   /**
@@ -214,7 +242,7 @@ export class ReplyBarrier {
    */
   awaitSubscription(output: ClientOutput, seq: number): void {
     if (output.subscriptions === undefined) {
-      output.subscriptions = new ReplyQueue(output.sharedQueue, 0); // exact-size buffers save memory
+      output.subscriptions = new ReplyQueue(output.sharedQueue, undefined, 0); // exact-size buffers save memory
       output.subscriptions.register({ onQueued: () => {} });
     }
     output.subscriptions.seal(this.#unconfirmed.get(output) ?? 0);
@@ -243,14 +271,22 @@ export class ClientOutput implements OutputBuffer {
   constructor(private readonly barrier: ReplyBarrier) {}
 
   get sharedQueue(): ReplyQueue {
-    return this.waitsForAcks ? this.barrier.acks : this.barrier.fsync;
+    return this.waitsForAcks ? this.barrier.acks : this.barrier.aof;
   }
 
-  get isPassing(): boolean {
-    return (this.subscriptions ?? this.sharedQueue).isPassing;
+  isPassing(outlet: Outlet): boolean {
+    const { acks, aof } = this.barrier;
+    const generation = this.#generationOf(outlet);
+    if (this.subscriptions !== undefined || (this.waitsForAcks && !acks.passes(generation))) return false;
+    return aof.passes(generation);
+  }
+
+  #generationOf(outlet: Outlet): number {
+    return Math.max(outlet.generation ?? 0, this.barrier.generations.revealedBy(this));
   }
 
   take(outlet: Outlet, bytes: Uint8Array, from: number, to: number): boolean {
+    outlet.generation = this.#generationOf(outlet);
     return (this.subscriptions ?? this.sharedQueue).take(outlet, bytes, from, to);
   }
 

@@ -6,6 +6,7 @@ import {
   LARGEST_STRING,
   LEFT_TO_HANDLER,
   NO_SLOT,
+  READ_ONLY,
   RECORDED,
   REFUSED_OUT_OF_MEMORY,
   REPLY_BY_REFERENCE,
@@ -31,7 +32,7 @@ import { flagBit } from "../../commands/flags.ts";
 import { replyErrorOf } from "../../commands/long-arguments.ts";
 import { engineRefusal, wrongArity } from "../../commands/refusal.ts";
 import type { Handler } from "../../commands/row.ts";
-import { UNKNOWN } from "../../commands/table.ts";
+import { type Row, UNKNOWN } from "../../commands/table.ts";
 import { chosenEngine } from "../../engine/binary.ts";
 import { registerCommands } from "../../engine/exports.ts";
 import type { Decoder } from "../../resp/decoder.ts";
@@ -42,6 +43,7 @@ import type { ClientConnection } from "../connections/client.ts";
 import type { CommandObserver } from "./observer.ts";
 import { wordOf } from "./pipeline/lookahead.ts";
 import { withPropagationCheck } from "./propagation-check.ts";
+import { CHANGES_ALL, replyScopeOf, REVEALS_ALL, REVEALS_KEYS } from "./reply-scope.ts";
 import type { RequestErrors } from "./request-errors.ts";
 import type { RequestContext } from "./request-context.ts";
 import type { Parts } from "./parts.ts";
@@ -64,9 +66,10 @@ const LACKED_RUN = STATE_LACKED_RUN >> 2;
 /** A longer reply also ends an engine call of the fast path, because it fills the reply arena. */
 const LARGE_REPLY_BYTES = 262_144;
 
-function writeKindOf(flags: number): number {
-  if ((flags & flagBit.write) === 0) return WRITE_NONE;
-  return (flags & flagBit.denyoom) === 0 ? WRITE_CHANGES : WRITE_ADDS;
+function writeKindOf(row: Row): number {
+  const { flags } = row.command;
+  if (flags.includes("write")) return flags.includes("denyoom") ? WRITE_ADDS : WRITE_CHANGES;
+  return flags.includes("readonly") || replyScopeOf(row) === REVEALS_KEYS ? READ_ONLY : WRITE_NONE;
 }
 
 interface RunnerParts extends Parts<
@@ -77,6 +80,7 @@ interface RunnerParts extends Parts<
   | "table"
   | "output"
   | "changes"
+  | "generations"
   | "memoryCeiling"
   | "feed"
   | "tracking"
@@ -97,6 +101,7 @@ export class CommandRunner {
   /** By command id, a WRITE_ constant. */
   readonly #writeKinds: Uint8Array;
   readonly #deletesExpiredKeys: Uint8Array;
+  readonly #replyScopes: Uint8Array;
 
   constructor(
     private readonly parts: RunnerParts,
@@ -110,7 +115,8 @@ export class CommandRunner {
     );
     this.#firstCommand = firstCommand ?? registerCommands(requests.memory.wasm, commands);
     this.#inEngine = Uint8Array.from(commands, (command) => (command === undefined ? 0 : 1));
-    this.#writeKinds = Uint8Array.from(table.flags, writeKindOf);
+    this.#writeKinds = Uint8Array.from(table.rows, writeKindOf);
+    this.#replyScopes = Uint8Array.from(table.rows, replyScopeOf);
     this.#deletesExpiredKeys = Uint8Array.from(table.rows, ({ command }) =>
       command.deletesExpiredKeys ? 1 : 0,
     );
@@ -170,6 +176,9 @@ export class CommandRunner {
   run(client: ClientConnection, id: number, source: Decoder): void {
     const { u32 } = this.parts.requests.memory;
     const replyAt = u32[REPLY_END]! - u32[REPLY]!;
+    const scope = this.#replyScopes[id];
+    if (scope === REVEALS_ALL) this.parts.generations.revealAll();
+    else if (scope === CHANGES_ALL) this.parts.generations.changeAll();
     if (!this.isInEngine(id)) return this.#runHandler(client, id, source, replyAt);
     this.timer.join(id, source.at - source.start);
     this.complete(client, id, source, this.#runInEngine(client, id), replyAt);

@@ -32,6 +32,7 @@ interface DispatchParts extends Parts<
   | "stats"
   | "logs"
   | "frame"
+  | "generations"
   | "blocking"
   | "tracking"
   | "pushes"
@@ -121,7 +122,7 @@ export class Dispatcher implements GroupListener {
 
   /** Runs the complete requests in the client's input, while the client is READY, and sends the replies. */
   run(client: ClientConnection): void {
-    const { blocking, frame, lookahead, output, requests, replies } = this.parts;
+    const { blocking, frame, generations, lookahead, output, requests, replies } = this.parts;
     const { runner } = this;
     const { timer } = runner;
     const { memory } = requests;
@@ -129,6 +130,7 @@ export class Dispatcher implements GroupListener {
     client.lastActiveAtMs = memory.steadyMs;
     timer.restart(client);
     client.isRunning = true;
+    generations.beginBatch(client.output);
     const { decoder, input, traffic } = client;
     client.batchStart = decoder.keepFrom;
     memory.u32[DB] = client.database;
@@ -148,6 +150,7 @@ export class Dispatcher implements GroupListener {
     client.chunkBytes = nextChunkBytes(input.end - client.batchStart, lookahead.argumentCount + decoder.argc);
     client.sendReplies(replies); // also flushes the log, which the offsets must include
     if (client.transaction === undefined) client.recordLogOffsets(this.parts.logs);
+    generations.endBatch();
     client.isRunning = false;
     frame.end();
     if (client.state === READY) input.bufferRemainder();

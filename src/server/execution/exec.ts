@@ -21,6 +21,7 @@ interface ExecParts extends Parts<
   | "output"
   | "changes"
   | "gates"
+  | "generations"
   | "stats"
   | "pushes"
   | "notifications"
@@ -85,7 +86,10 @@ export class Exec {
   ): void {
     const { changes, notifications, pushes, reply, transactions } = this.parts;
     reply.protocol = client.protocol;
-    if (!transactions.mayRun(client, transaction)) return reply.nullArray();
+    if (!transactions.mayRun(client, transaction)) {
+      this.parts.generations.revealAll(); // the abort reveals a write to a watched key
+      return reply.nullArray();
+    }
     if (!this.parts.requests.reserveArgv(transaction.queue.maxArgumentCount)) throw OUT_OF_MEMORY;
     if (!isReplySuppressed) reply.array((unqueued ?? transaction.queue).count);
     const { writtenBytes } = client;

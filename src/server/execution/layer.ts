@@ -69,7 +69,7 @@ export interface ExecutionLayer extends Scripts, Checks, Observers {
 export function createExecution(lower: LowerLayers): ExecutionLayer {
   const { args, conditions, config, gates, links, memory, replies, reply, requests, stats, table } =
     lower.base;
-  const { clients, logs, output } = lower.connections;
+  const { clients, generations, logs, output } = lower.connections;
   const { acl } = lower.access;
   const { changes, eviction, feed, frame, memoryCeiling } = lower.writes;
   const { blocking, notifications, pushes, tracking } = lower.pubsub;
@@ -99,6 +99,7 @@ export function createExecution(lower: LowerLayers): ExecutionLayer {
       context,
       errors,
       feed,
+      generations,
       memoryCeiling,
       notifications,
       observer,
@@ -118,6 +119,7 @@ export function createExecution(lower: LowerLayers): ExecutionLayer {
     changes,
     errors,
     gates,
+    generations,
     notifications,
     output,
     pushes,
@@ -180,6 +182,7 @@ export function createExecution(lower: LowerLayers): ExecutionLayer {
       errors,
       fastPath,
       frame,
+      generations,
       logs,
       lookahead,
       memoryCeiling,

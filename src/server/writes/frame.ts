@@ -93,6 +93,11 @@ export class ExecutionFrame {
     this.blocking.serve();
   }
 
+  /** True if a key may have changed whose record is not in the log yet. A suspended script has no frame. */
+  get hasUnloggedWrites(): boolean {
+    return this.#depth > 0 || this.changes.isInsideUnit;
+  }
+
   /** Sends all logged records to the replicas. */
   flushLog(): void {
     this.changes.flush();

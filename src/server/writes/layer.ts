@@ -35,7 +35,7 @@ export interface WritesLayer {
 export function createWrites(lower: LowerLayers): WritesLayer {
   const { args, backlog, conditions, config, gates, keys, latencyMonitor, links } = lower.base;
   const { log, memory, mutations, rdb, role, stats, table } = lower.base;
-  const { clients } = lower.connections;
+  const { clients, generations } = lower.connections;
 
   const changes = new Changes(memory, args, mutations);
   const frame = new ExecutionFrame(memory, changes, backlog);
@@ -64,6 +64,7 @@ export function createWrites(lower: LowerLayers): WritesLayer {
   config.watch("rdbcompression", (isOn) => (rdb.compression = isOn));
 
   links.connect(clients, "frame", frame);
+  links.connect(generations, "frame", frame);
   links.declare(changes, "listener");
   links.declare(frame, "pushes", "tracking", "blocking", "scripting", "replicas", "indexes");
   links.declare(pauses, "mayBeReplaced");

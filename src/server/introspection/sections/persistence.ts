@@ -56,7 +56,7 @@ function aofLines(aof: NodeAof): readonly Field[] {
     ["aof_pending_rewrite", aof.rewriter.isScheduled ? 1 : 0],
     ["aof_buffer_length", aof.waitingBytes],
     ["aof_pending_bio_fsync", aof.writer.isSyncing ? 1 : 0],
-    ["aof_delayed_fsync", aof.writer.delayedSyncs],
+    ["aof_delayed_fsync", 0], // a write never waits for a running fsync
   ];
 }
 

@@ -2,12 +2,10 @@
 //
 //   always    One write and one fsync per batch of concurrent clients (group-commit.ts). Replies wait for the
 //             fsync, and writes that arrive meanwhile form the next batch.
-//   everysec  Writes before replies are sent, and syncs in the background. A write during an fsync would
-//             block the event loop, so it is delayed for up to two seconds.
-//   no        Writes, and leaves syncing to the operating system.
+//   everysec  Writes before replies are sent, and syncs in the background.
+//   no        Writes before replies are sent, and leaves syncing to the operating system.
 //
-// As in Redis, the last two policies reply to a command whose write is delayed or has failed, unless
-// `requireWriteBeforeReply` was called.
+// So under every policy, an acknowledged write survives a crash of the process.
 import { after, blockMs, soon, type Timer } from "../../../io/clock.ts";
 import type { AppendFile } from "../../../io/append-file/append-file.ts";
 import { DiskError, problemOf } from "../../../io/disk.ts";
@@ -20,9 +18,8 @@ import { GroupCommit } from "./group-commit.ts";
 export type SyncPolicy = "always" | "everysec" | "no";
 
 const SYNC_EVERY_MS = 1000;
-const MAX_WRITE_DELAY_MS = 2000;
 const ERROR_LOG_INTERVAL_MS = 30_000;
-/** How long an fsync may block the event loop while the node has cluster peers. */
+/** How long an fsync may block the event loop, where the runtime can limit the wait. */
 const MAX_BLOCKING_SYNC_MS = 2;
 /** Above this size of buffered replies and log, the event loop blocks until the disk has caught up. */
 const MAX_PENDING_BYTES = 67_108_864;
@@ -33,10 +30,6 @@ export interface AofWriterHost {
   /** Monotonic. */
   nowMs(): number;
   readonly replyBarrier: ReplyBarrier;
-  /**
-   * Cluster peers expect heartbeats. Without peers, blocking is harmless: clients wait for the disk anyway.
-   */
-  readonly hasPeers: boolean;
   /** A save or rewrite is running, so an fsync may be slow even on a fast disk. */
   readonly isSaving: boolean;
   /** `isSaving` and `no-appendfsync-on-rewrite`. */
@@ -54,13 +47,10 @@ export interface AofWriterHost {
   readonly writeError: { value: string | undefined };
   exitOnDiskError(reason: string): void;
   closeClients(connections: ReadonlySet<Outlet>, reason: string): void;
-  notice(text: string): void;
   warn(text: string): void;
 }
 
 export class AofWriter {
-  /** Writes that stopped waiting for a slow fsync. */
-  delayedSyncs = 0;
   /** DEBUG AOF-FLUSH-SLEEP: blocks the event loop before each write. */
   writeDelayMs = 0;
   #policy: SyncPolicy = "everysec";
@@ -73,15 +63,12 @@ export class AofWriter {
   readonly #group = new GroupCommit();
   /** Ends the wait for more clients to share the next fsync. */
   #batchTimer: Timer | undefined;
-  /** When the pending write was first delayed. */
-  #delayedAtMs: number | undefined;
   #syncedAtMs: number;
   /** The log offset of the last `requestSync`. */
   #requestedTo = 0;
   #errorLoggedAtMs = -Infinity;
   /** The last error came from an fsync, so it lasts until everything written is durable. */
   #isSyncError = false;
-  #isWriteRequired = false;
   /** `loggedWrites` when replies were last discarded. No client waits for the reply to one of those writes. */
   #discardedWrites = 0;
   readonly #replies: ReplyQueue;
@@ -90,7 +77,7 @@ export class AofWriter {
     private readonly stream: AofStream,
     private readonly host: AofWriterHost,
   ) {
-    this.#replies = host.replyBarrier.fsync;
+    this.#replies = host.replyBarrier.aof;
     this.#syncedAtMs = host.nowMs();
     stream.onAppend = () => this.#scheduleFlush();
   }
@@ -126,15 +113,6 @@ export class AofWriter {
     // Buffered replies still need their fsync, and a commit under `always` syncs only the current file.
     if (this.#policy === "always" || (policy === "always" && this.#isPreviousSyncing)) this.finish();
     this.#policy = policy;
-    this.#registerCondition();
-  }
-
-  /**
-   * Makes every acknowledged write survive a crash of the process, under any policy. A write is then never delayed,
-   * and a failed write disconnects the clients that wait for a reply.
-   */
-  requireWriteBeforeReply(): void {
-    this.#isWriteRequired = true;
     this.#registerCondition();
   }
 
@@ -179,12 +157,12 @@ export class AofWriter {
       // A concurrent blocking fsync may have received the error instead.
       const isSynced = problem === undefined && unsyncedBytes(file) === 0;
       if (isSynced && this.#previousFiles.delete(file)) this.host.synced();
-      this.write();
+      this.#scheduleFlush();
     });
   }
 
   /** Throws DiskError. */
-  #waitForPrevious(): void {
+  #syncPreviousNow(): void {
     for (const previous of this.#previousFiles.keys()) if (previous.isSyncing) previous.syncNow();
   }
 
@@ -217,7 +195,7 @@ export class AofWriter {
     this.#stopBatching();
     try {
       if (this.#file !== undefined) this.#append(this.#file);
-      this.#waitForPrevious();
+      this.#syncPreviousNow();
       this.#file?.syncNow();
       this.#clearError();
     } catch (error) {
@@ -230,8 +208,7 @@ export class AofWriter {
   #releaseWritten(): void {
     const { host, stream } = this;
     const { isInsideUnit, loggedWrites } = host.changes;
-    if (!this.#isWriteRequired || stream.length === 0 || loggedWrites === this.#discardedWrites)
-      return this.#replies.releaseAll();
+    if (stream.length === 0 || loggedWrites === this.#discardedWrites) return this.#replies.releaseAll();
     if (!isInsideUnit) this.#discardedWrites = loggedWrites; // a running script has not replied yet
     this.dropReplies(host.writeError.value);
   }
@@ -241,11 +218,11 @@ export class AofWriter {
     this.host.closeClients(this.#replies.abandon(), `the AOF could not be written: ${reason}`);
   }
 
-  /** Writes the pending records, unless the write must be delayed. */
-  write(): void {
+  /** Writes the pending records, unless the disk has failed or the write must wait. */
+  #write(): void {
     const file = this.#file;
     if (file === undefined || this.stream.length === 0 || this.host.writeError.value !== undefined) return;
-    if (this.#isWriteRequired || !this.#shouldPostponeWrite(file)) this.#tryToWrite(file);
+    if (!this.#waitsForPrevious) this.#tryToWrite(file);
   }
 
   /**
@@ -255,13 +232,13 @@ export class AofWriter {
   requestSync(): () => boolean {
     const end = (this.#requestedTo = this.stream.end);
     if (this.#policy !== "always" && this.#file !== undefined) {
-      this.write();
+      this.#write();
       this.#syncWhenDue(this.#file);
     }
     return () => this.syncedTo >= end || this.host.skipsSync;
   }
 
-  /** Retries delayed and failed writes, and starts the fsync of `everysec`. */
+  /** Retries failed writes, and starts the fsync of `everysec`. */
   tick(): void {
     const file = this.#file;
     if (file === undefined) return;
@@ -271,7 +248,7 @@ export class AofWriter {
     // After a rewrite has switched files, no fsync of the current file may be left to clear the error.
     if (this.#isSyncError && unsyncedBytes(file) === 0 && this.#previousFiles.size === 0) this.#clearError();
     if (this.host.writeError.value !== undefined) this.#tryToWrite(file);
-    else if (this.#policy !== "always") this.write();
+    else if (this.#policy !== "always") this.#write();
     if (this.#policy !== "always") this.#syncWhenDue(file);
     file.checkJournal();
     // Make up for an fsync that was skipped during a rewrite, even if nothing more is written.
@@ -295,8 +272,7 @@ export class AofWriter {
     if (this.writeDelayMs > 0) blockMs(this.writeDelayMs);
     const beganAtMs = this.host.nowMs();
     try {
-      // If this file became durable before the previous one, a power failure would leave a gap.
-      if (this.#policy === "everysec" && !this.host.skipsSync) this.#waitForPrevious();
+      if (this.#waitsForPrevious) this.#syncPreviousNow();
       file.append(stream.pieces());
     } finally {
       stream.markWritten(file.sizeBytes - before); // a failed write may have left some bytes
@@ -304,20 +280,9 @@ export class AofWriter {
     }
   }
 
-  /** A write during an fsync of this file or a previous one would block. */
-  #shouldPostponeWrite(file: AppendFile): boolean {
-    if (this.#policy !== "everysec" || !(file.isSyncing || this.#isPreviousSyncing)) {
-      this.#delayedAtMs = undefined;
-      return false;
-    }
-    this.#delayedAtMs ??= this.host.nowMs();
-    if (this.host.nowMs() - this.#delayedAtMs < MAX_WRITE_DELAY_MS) return true;
-    this.#delayedAtMs = undefined;
-    this.delayedSyncs++;
-    this.host.notice(
-      "Asynchronous AOF fsync is taking too long (disk is busy?). Writing without waiting for the fsync, which may block the server.",
-    );
-    return false;
+  /** If the current file became durable before the previous one, a power failure would leave a gap. */
+  get #waitsForPrevious(): boolean {
+    return this.#policy === "everysec" && this.#isPreviousSyncing && !this.host.skipsSync;
   }
 
   get #isPreviousSyncing(): boolean {
@@ -335,7 +300,7 @@ export class AofWriter {
       if (file !== this.#file) return;
       if (problem !== undefined) return this.#onError(problem, true);
       if (this.#isSyncError) this.#clearError();
-      this.write();
+      this.#write();
     });
   }
 
@@ -346,7 +311,7 @@ export class AofWriter {
       done(problem);
       if (problem === undefined) this.host.synced();
     };
-    if (blocks) file.syncWithin(this.host.hasPeers ? MAX_BLOCKING_SYNC_MS : Infinity, ended);
+    if (blocks) file.syncWithin(MAX_BLOCKING_SYNC_MS, ended);
     else file.sync(ended);
   }
 
@@ -357,21 +322,22 @@ export class AofWriter {
     this.#isScheduled = true;
     soon(() => {
       this.#isScheduled = false;
-      if (this.#policy === "always") return this.#commit();
-      if (this.#isWriteRequired) this.host.beforeCommit?.();
-      this.write();
-      if (this.#isWriteRequired) this.#releaseWritten();
+      this.#commit();
     });
   }
 
-  /** Makes the log durable, then releases the replies that depend on it. */
+  /** Makes the log as safe as the policy demands, then releases the replies that depend on it. */
   #commit(): void {
     if (this.host.beforeCommit?.() === false) return;
     const file = this.#file;
     if (file === undefined) return this.#replies.releaseAll();
-    if (this.#isCommitting) {
+    if (this.#isCommitting || (this.stream.length > 0 && this.#waitsForPrevious)) {
       if (this.#replies.byteCount + this.stream.length > MAX_PENDING_BYTES) this.finish();
       return;
+    }
+    if (this.#policy !== "always") {
+      this.#write();
+      return this.#releaseWritten();
     }
     if (this.#isBatching(file)) return;
     this.#stopBatching();
@@ -408,9 +374,16 @@ export class AofWriter {
     const { end } = this.stream;
     this.#replies.seal(end);
     this.#isCommitting = true;
-    const blocks = this.#group.isFastDisk && !this.host.isSaving;
+    const blocks = this.#group.isFastDisk && !this.host.isSaving && !this.#hasServedReaders;
+    this.#replies.lastPassed = undefined;
     this.#sync(file, (problem) => this.#onCommitted(problem, end, beganAtMs), blocks);
     return true;
+  }
+
+  /** True if a client that does not wait for this fsync was answered since the last one. Blocking would delay its next read. */
+  get #hasServedReaders(): boolean {
+    const { lastPassed } = this.#replies;
+    return lastPassed !== undefined && !lastPassed.barrierBytes;
   }
 
   #onCommitted(problem: DiskError | undefined, syncedTo: number, beganAtMs: number): void {
@@ -424,10 +397,7 @@ export class AofWriter {
   }
 
   #registerCondition(): void {
-    const isOn = this.#file !== undefined;
-    const isQueued = isOn && (this.#policy === "always" || this.#isWriteRequired);
-    this.#replies.register(isQueued ? { onQueued: () => this.#scheduleFlush() } : undefined);
-    this.host.replyBarrier.requireWrite(isOn && !isQueued ? () => this.write() : undefined);
+    this.#replies.register(this.#file && { onQueued: () => this.#scheduleFlush() });
   }
 
   #onError(error: unknown, isSyncError = false): void {

@@ -94,7 +94,6 @@ export class NodeAof implements AppendOnly, NeededFiles {
     const { conditions, config, log, status } = parts;
     const { memory } = parts.snapshotFile.keyspace;
     const isSaving = (): boolean => this.isRewriting || this.rewriter.rdbSaves.isSaving;
-    const hasPeers = (): boolean => this.#hasPeers;
     this.stream = new AofStream(() => memory.nowMs);
     this.stream.currentPosition = () => this.currentPosition();
     this.stream.currentAckState = () => this.currentAckState();
@@ -106,9 +105,6 @@ export class NodeAof implements AppendOnly, NeededFiles {
       changes: parts.changes,
       nowMs: monotonicMs,
       replyBarrier: parts.replyBarrier,
-      get hasPeers() {
-        return hasPeers();
-      },
       get isSaving() {
         return isSaving();
       },
@@ -129,7 +125,6 @@ export class NodeAof implements AppendOnly, NeededFiles {
         for (const client of parts.replay.clients.all())
           if (connections.has(client.connection)) client.close(reason);
       },
-      notice: (text) => log.notice(text),
       warn: (text) => log.warn(text),
     });
     this.rotation = new AofRotation(parts, files, this.writer, this.#barrier, this);
@@ -214,7 +209,7 @@ export class NodeAof implements AppendOnly, NeededFiles {
 
   /** CONFIG RESETSTAT. */
   resetStatistics(): void {
-    this.rewriter.count = this.writer.delayedSyncs = 0;
+    this.rewriter.count = 0;
     this.rewriter.retries.reset();
   }
 

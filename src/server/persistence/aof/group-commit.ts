@@ -1,9 +1,10 @@
 // Decides when and how `appendfsync always` runs its next fsync.
 //
-// On a fast disk, the event loop waits for the fsync, which is cheaper than a round trip to another thread.
+// On a fast disk, and while no other client reads, the event loop waits for the fsync, which is cheaper than a round trip
+// to another thread.
 // One slow fsync predicts nothing. After two in a row, or one stall, fsyncs run in the background for a while
 // and until one is fast again. So a slow disk blocks the event loop twice and a stalled disk once, and for at
-// most 2 ms if the node has cluster peers.
+// most 2 ms under Bun on Linux.
 //
 // A slow fsync costs the same for one client as for fifty, and clients send again right after a reply. If the
 // next fsync started without them, two groups would alternate and each would wait for both fsyncs. So it

@@ -9,8 +9,6 @@ import { type Directives, Server } from "../server.ts";
 
 export class BucketServer extends Server {
   readonly directory = `${rootOf(this.host)}/data`;
-  /** Applies to later starts. Like `openServer`, the node then writes the AOF before each reply. */
-  writesBeforeReply = false;
   /** How long later starts wait for another server's lease. */
   timeoutMs = Infinity;
   /** The texts that `onError` has received. */
@@ -75,7 +73,6 @@ export class BucketServer extends Server {
       this.onShutdown(hasHandedOver);
       onShutdown();
     };
-    if (this.writesBeforeReply) node.aof.writer.requireWriteBeforeReply();
     this.onSetUp();
     if (!node.config.hasBucket) return;
     const request = { save: false, now: true, force: false };

@@ -187,7 +187,7 @@ export class Checker {
     requirePrefix(loaded, this.history.text, `${server.name} serves writes that the bucket lacks`);
     for (const earlier of this.#directories.get(server)!) {
       const acknowledged = earlier.final?.slice(0, earlier.acknowledgedLength) ?? "";
-      if (earlier.isOnDisk && this.profile.survivesKill)
+      if (earlier.isOnDisk)
         requirePrefix(acknowledged, loaded, `${server.name} has lost an acknowledged write in a restart`);
     }
     this.#directories.set(server, [run]);

@@ -158,11 +158,8 @@ export class Faults {
     server.mayFailOnDisk = true;
     volume.capacityBytes = volume.usedBytes + this.sim.random.below(600);
     this.#endAfter(this.sim.random.below(3000), `the disk of ${name} has space`, () => {
-      // As in Redis, a write that the disk has refused may have been acknowledged.
-      if (!this.profile.writesBeforeReply) this.checker.excuseDirectory(server);
       volume.capacityBytes = Infinity;
     });
-    if (!this.profile.writesBeforeReply) this.checker.excuseDirectory(server);
   }
 
   #command(server: BucketServer, name: string, ...args: readonly string[]): void {

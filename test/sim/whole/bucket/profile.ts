@@ -5,9 +5,6 @@ import type { Directives } from "../server.ts";
 export interface Profile {
   readonly machineCount: number;
   readonly holdsReplies: boolean;
-  readonly writesBeforeReply: boolean;
-  /** True if an acknowledged write is in the AOF's file, unless the disk is full. */
-  readonly survivesKill: boolean;
   readonly survivesPowerLoss: boolean;
   /** A suspension hides time from the monotonic clock, so such a run never sets a wall clock back. */
   readonly hasSuspensions: boolean;
@@ -18,13 +15,11 @@ export interface Profile {
 
 export function pickProfile(random: Random): Profile {
   const policy = random.pick(["always", "everysec", "no"]);
-  const [holdsReplies, writesBeforeReply] = [random.chance(0.5), random.chance(0.5)];
+  const holdsReplies = random.chance(0.5);
   const [leaseMs, retentionSeconds] = [random.pick([1000, 1000, 2000]), random.pick([1, 2, 4, 1000])];
   return {
     machineCount: random.between(2, 3),
     holdsReplies,
-    writesBeforeReply,
-    survivesKill: writesBeforeReply || policy !== "everysec",
     survivesPowerLoss: policy === "always",
     hasSuspensions: random.chance(0.3),
     leaseMs,

@@ -21,7 +21,6 @@ export async function runWithBucket(sim: Simulation, counts: Counts = {}): Promi
   const checker = new Checker(sim, bucket, profile, counts);
   const servers = Array.from({ length: profile.machineCount }, (_, i) => {
     const server = new BucketServer(sim, i + 1, bucket, profile.directives);
-    server.writesBeforeReply = profile.writesBeforeReply;
     server.volume.fsyncMs = sim.random.pick([0.3, 0.3, 8]);
     checker.watch(server);
     void sim.spawn(supervise(sim, checker, server));

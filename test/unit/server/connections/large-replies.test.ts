@@ -242,12 +242,12 @@ test.each([{ "client-output-buffer-limit": "normal 250000 0 0" }, { "maxmemory-c
 
 test("a value waits at the reply barrier", () => {
   const { node, writer } = start();
-  const { fsync } = node.layers.connections.replyBarrier;
-  fsync.register({ onQueued: () => {} });
+  const { aof } = node.layers.connections.replyBarrier;
+  aof.register({ onQueued: () => {} });
   const reader = new Reader(node, Infinity).send("GET k\r\n");
   writer.must("SET", "k", OTHER);
   expect(reader.drain()).toBe("");
-  fsync.register(undefined);
+  aof.register(undefined);
   expect(reader.drain() === bulk(VALUE)).toBe(true);
 });
 

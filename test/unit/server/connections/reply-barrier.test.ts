@@ -2,7 +2,8 @@
 import { expect, test } from "bun:test";
 import { GatheredOutput, type Outlet } from "../../../../src/io/output/gathered-output.ts";
 import { writeBatch } from "../../../../src/io/output/write-batch.ts";
-import { ClientOutput, ReplyBarrier } from "../../../../src/server/connections/reply-barrier.ts";
+import { ClientOutput } from "../../../../src/server/connections/reply-barrier.ts";
+import { TestBarrier } from "../../../support/connections/barrier.ts";
 import { pickSeeds, Random } from "../../../support/random.ts";
 
 const NEVER_MET = { isMet: () => false, onQueued: () => {} };
@@ -14,7 +15,10 @@ class Client implements Outlet {
   isClosed = false;
   #received = "";
 
-  constructor(barrier: ReplyBarrier, waitsForAcks = false) {
+  constructor(
+    private readonly barrier: TestBarrier,
+    waitsForAcks = false,
+  ) {
     this.output = new ClientOutput(barrier);
     this.output.waitsForAcks = waitsForAcks;
   }
@@ -34,68 +38,108 @@ class Client implements Outlet {
     bytes.fill(0); // the caller may reuse its buffer
   }
 
+  /** Replies to a read of a key that was last written `age` generations ago. */
+  read(age: number, text: string): void {
+    this.barrier.read(this.output, age, () => this.reply(text));
+  }
+
   finish(): void {
     this.output.afterAll(() => (this.#received += "<end>"));
   }
 }
 
 test("without a condition, nothing is queued", () => {
-  const barrier = new ReplyBarrier();
+  const barrier = new TestBarrier();
   const client = new Client(barrier, true);
   client.reply("a");
   client.finish();
-  expect([client.received, barrier.acks.count, barrier.fsync.count]).toEqual(["a<end>", 0, 0]);
-});
-
-test("the write condition runs before a reply is written, until it is removed", () => {
-  const barrier = new ReplyBarrier();
-  const events: string[] = [];
-  const output = new ClientOutput(barrier);
-  const outlet = { write: () => void events.push("reply") };
-  const reply = (): string[] => {
-    if (!output.take(outlet, new Uint8Array(1), 0, 1)) outlet.write();
-    writeBatch.flush();
-    return events.splice(0);
-  };
-  barrier.requireWrite(() => events.push("log"));
-  expect(reply().slice(0, 2)).toEqual(["log", "reply"]);
-  barrier.requireWrite(undefined);
-  expect(reply()).toEqual(["reply"]);
+  expect([client.received, barrier.acks.count, barrier.aof.count]).toEqual(["a<end>", 0, 0]);
 });
 
 test("a reply is released at its offset and not before, and an unsealed reply stays queued", () => {
-  const barrier = new ReplyBarrier();
-  const { fsync } = barrier;
+  const barrier = new TestBarrier();
+  const { aof } = barrier;
   const client = new Client(barrier);
   let queuedCount = 0;
-  fsync.register({ onQueued: () => queuedCount++ });
+  aof.register({ onQueued: () => queuedCount++ });
   client.reply("a");
-  fsync.seal(10);
+  aof.seal(10);
   client.reply("bb");
-  fsync.seal(20);
+  aof.seal(20);
   client.reply("ccc");
-  fsync.release(9);
-  expect([client.received, fsync.count, fsync.byteCount, queuedCount]).toEqual(["", 3, 6, 3]);
-  fsync.release(10);
-  expect([client.received, fsync.count, fsync.byteCount]).toEqual(["a", 2, 5]);
-  fsync.release(1000);
+  aof.release(9);
+  expect([client.received, aof.count, aof.byteCount, queuedCount]).toEqual(["", 3, 6, 3]);
+  aof.release(10);
+  expect([client.received, aof.count, aof.byteCount]).toEqual(["a", 2, 5]);
+  aof.release(1000);
   expect(client.received).toBe("abb");
-  fsync.register(undefined);
-  expect([client.received, fsync.isEmpty, fsync.byteCount]).toEqual(["abbccc", true, 0]);
+  aof.register(undefined);
+  expect([client.received, aof.isEmpty, aof.byteCount]).toEqual(["abbccc", true, 0]);
+});
+
+test.each(["aof", "acks"] as const)(
+  "%s: a read waits only for the batch that has its key's last write",
+  (name) => {
+    const barrier = new TestBarrier();
+    const queue = barrier[name];
+    const [writer, ...readers] = Array.from({ length: 5 }, () => new Client(barrier, true));
+    const received = () => readers.map((reader) => reader.received).join("");
+    queue.register(NEVER_MET);
+    queue.releaseAll();
+    for (const offset of [10, 20]) {
+      writer!.reply("w");
+      queue.seal(offset);
+    }
+    readers.forEach((reader, age) => reader.read(age, String(age)));
+    queue.seal(30);
+    expect(received()).toBe("3");
+    queue.release(10);
+    expect(received()).toBe("23");
+    queue.release(20);
+    expect(received()).toBe("123");
+    queue.release(30);
+    expect(received()).toBe("0123");
+  },
+);
+
+test("a read of a committed key does not overtake its client's earlier reply", () => {
+  const barrier = new TestBarrier();
+  const client = new Client(barrier);
+  barrier.aof.register(NEXT_RELEASE);
+  barrier.aof.releaseAll();
+  client.reply("write,");
+  client.read(1, "read");
+  expect(client.received).toBe("");
+  barrier.aof.releaseAll();
+  expect(client.received).toBe("write,read");
+});
+
+test("neither a discarded batch nor one that lacks a running script's writes commits its generation", () => {
+  const barrier = new TestBarrier();
+  const { aof } = barrier;
+  const [first, second] = [new Client(barrier), new Client(barrier)];
+  aof.register(NEXT_RELEASE);
+  aof.discard();
+  first.read(1, "discarded");
+  expect(first.received).toBe("");
+  barrier.frame.hasUnloggedWrites = true;
+  aof.releaseAll();
+  second.read(0, "unlogged");
+  expect(second.received).toBe("");
 });
 
 test("a released reply does not overtake one in the write batch", () => {
-  const barrier = new ReplyBarrier();
+  const barrier = new TestBarrier();
   const client = new Client(barrier);
   for (let i = 0; i < 40; i++) client.reply("a"); // enough writes to open a batch
-  barrier.fsync.register(NEXT_RELEASE);
+  barrier.aof.register(NEXT_RELEASE);
   client.reply("b");
-  barrier.fsync.releaseAll();
+  barrier.aof.releaseAll();
   expect(client.received).toBe(`${"a".repeat(40)}b`);
 });
 
 test("a met condition lets a reply pass only an empty queue", () => {
-  const barrier = new ReplyBarrier();
+  const barrier = new TestBarrier();
   const client = new Client(barrier, true);
   let isMet = true;
   barrier.acks.register({ isMet: () => isMet, onQueued: () => {} });
@@ -110,57 +154,60 @@ test("a met condition lets a reply pass only an empty queue", () => {
 });
 
 test("every client waits for the fsync, but only a client that uses keys waits for replicas", () => {
-  const barrier = new ReplyBarrier();
+  const barrier = new TestBarrier();
   const [writer, monitor] = [new Client(barrier, true), new Client(barrier)];
   barrier.acks.register(NEVER_MET);
-  barrier.fsync.register(NEXT_RELEASE);
+  barrier.aof.register(NEXT_RELEASE);
   writer.reply("w");
   monitor.reply("m");
   expect(monitor.received).toBe("");
-  barrier.fsync.releaseAll();
+  barrier.aof.releaseAll();
   expect([writer.received, monitor.received]).toEqual(["", "m"]);
   barrier.acks.releaseAll();
-  expect(writer.received).toBe("");
-  barrier.fsync.releaseAll();
+  expect(writer.received).toBe("w"); // the fsync has already covered this write
+  writer.reply("x");
+  barrier.acks.releaseAll();
   expect(writer.received).toBe("w");
+  barrier.aof.releaseAll();
+  expect(writer.received).toBe("wx");
 });
 
 test("a graceful close passes an empty ack queue, but waits for the fsync", () => {
-  const barrier = new ReplyBarrier();
+  const barrier = new TestBarrier();
   const [first, second] = [new Client(barrier, true), new Client(barrier, true)];
   barrier.acks.register(NEVER_MET);
   first.finish();
-  barrier.fsync.register(NEXT_RELEASE);
+  barrier.aof.register(NEXT_RELEASE);
   second.finish();
   expect([first.received, second.received]).toEqual(["<end>", ""]);
-  barrier.fsync.releaseAll();
+  barrier.aof.releaseAll();
   expect(second.received).toBe("<end>");
 });
 
 test("a queued graceful close asks the condition's owner for a release", () => {
-  const barrier = new ReplyBarrier();
+  const barrier = new TestBarrier();
   let queuedCount = 0;
-  barrier.fsync.register({ onQueued: () => queuedCount++ });
+  barrier.aof.register({ onQueued: () => queuedCount++ });
   new Client(barrier).finish();
   expect(queuedCount).toBe(1);
 });
 
 test("a stalled queue allocates full-size buffers only for its first four batches", () => {
-  const barrier = new ReplyBarrier();
+  const barrier = new TestBarrier();
   const client = new Client(barrier);
-  barrier.fsync.register(NEXT_RELEASE);
+  barrier.aof.register(NEXT_RELEASE);
   for (let offset = 1; offset <= 6; offset++) {
     client.reply("a");
-    barrier.fsync.seal(offset);
+    barrier.aof.seal(offset);
   }
-  const isFullSize = barrier.fsync
+  const isFullSize = barrier.aof
     .discard()
     .map((part) => part instanceof GatheredOutput && part.hasDefaultCapacity);
   expect(isFullSize).toEqual([true, true, true, true, false, false]);
 });
 
 test("abandon drops replies and reports their connections; discard also drops a graceful close", () => {
-  const barrier = new ReplyBarrier();
+  const barrier = new TestBarrier();
   const [writer, leaver] = [new Client(barrier, true), new Client(barrier, true)];
   barrier.acks.register(NEVER_MET);
   writer.reply("a");
@@ -174,7 +221,7 @@ test("abandon drops replies and reports their connections; discard also drops a 
 });
 
 test("output waits for the subscription before it, and other clients do not wait", () => {
-  const barrier = new ReplyBarrier();
+  const barrier = new TestBarrier();
   const [subscriber, other] = [new Client(barrier), new Client(barrier)];
   barrier.awaitSubscription(subscriber.output, 1);
   subscriber.reply("a");
@@ -191,7 +238,7 @@ test("output waits for the subscription before it, and other clients do not wait
 });
 
 test("a client that uses a key while its subscription is unconfirmed also waits for replicas", () => {
-  const barrier = new ReplyBarrier();
+  const barrier = new TestBarrier();
   const client = new Client(barrier);
   barrier.acks.register(NEVER_MET);
   barrier.awaitSubscription(client.output, 1);
@@ -205,14 +252,16 @@ test("a client that uses a key while its subscription is unconfirmed also waits 
 
 test.each(pickSeeds(3))("replies stay in order while conditions come and go (seed %d)", (seed) => {
   const random = new Random(seed);
-  const barrier = new ReplyBarrier();
+  const barrier = new TestBarrier();
   const peers = Array.from({ length: 3 }, () => ({ client: new Client(barrier), sent: "" }));
   for (let step = 1; step <= 2000; step++) {
     const peer = random.pick(peers);
-    const queue = random.pick([barrier.acks, barrier.fsync]);
+    const queue = random.pick([barrier.acks, barrier.aof]);
     const text = `${step},`.repeat(random.chance(0.01) ? 5000 : 1);
     peer.sent += text;
-    peer.client.reply(text);
+    if (random.chance(0.5)) peer.client.reply(text);
+    else peer.client.read(random.below(8), text);
+    barrier.frame.hasUnloggedWrites = random.chance(0.1);
     if (random.chance(0.3)) queue.seal(step);
     if (random.chance(0.2)) queue.release(step - 5);
     if (random.chance(0.05)) queue.register([undefined, NEVER_MET, NEXT_RELEASE][random.below(3)]);
@@ -222,14 +271,14 @@ test.each(pickSeeds(3))("replies stay in order while conditions come and go (see
   }
   barrier.confirmSubscriptions(Infinity);
   barrier.acks.releaseAll();
-  barrier.fsync.releaseAll();
+  barrier.aof.releaseAll();
   for (const { client, sent } of peers) expect(client.received).toBe(sent);
 });
 
 test("a reply counts for its client until it has passed the last queue", () => {
-  const barrier = new ReplyBarrier();
+  const barrier = new TestBarrier();
   barrier.acks.register(NEVER_MET);
-  barrier.fsync.register(NEXT_RELEASE);
+  barrier.aof.register(NEXT_RELEASE);
   const client = new Client(barrier, true);
   barrier.awaitSubscription(client.output, 1);
   client.reply("abc");
@@ -237,12 +286,12 @@ test("a reply counts for its client until it has passed the last queue", () => {
   barrier.confirmSubscriptions(1);
   barrier.acks.releaseAll();
   expect(client.barrierBytes).toBe(3);
-  barrier.fsync.releaseAll();
+  barrier.aof.releaseAll();
   expect([client.barrierBytes, client.received]).toEqual([0, "abc"]);
 });
 
 test("the replies of a closed client are freed, and other replies keep their order", () => {
-  const barrier = new ReplyBarrier();
+  const barrier = new TestBarrier();
   barrier.acks.register(NEVER_MET);
   const [open, closed] = [new Client(barrier, true), new Client(barrier, true)];
   for (let offset = 0; offset < 10; offset++) {

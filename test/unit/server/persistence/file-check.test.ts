@@ -40,7 +40,7 @@ async function set(node: Node, key: string): Promise<string> {
   const peer = new Peer(node);
   peer.submit("SET", key, "1");
   await eventually(() => peer.peek() !== "");
-  node.aof.writer.write();
+  node.aof.writer.drain(); // a `Peer` bypasses the reply barrier
   return peer.takeOutput();
 }
 

@@ -15,8 +15,9 @@ import {
   type SyncPolicy,
 } from "../../../../../src/server/persistence/aof/aof-writer.ts";
 import { Observable } from "../../../../../src/server/base/conditions.ts";
-import { ClientOutput, ReplyBarrier } from "../../../../../src/server/connections/reply-barrier.ts";
+import { ClientOutput } from "../../../../../src/server/connections/reply-barrier.ts";
 import { fileScope } from "../../../../support/cleanup.ts";
+import { TestBarrier } from "../../../../support/connections/barrier.ts";
 import { eventually } from "../../../../support/eventually.ts";
 import { Random } from "../../../../support/random.ts";
 import { encodeRequest } from "../../../../support/resp.ts";
@@ -95,11 +96,10 @@ class Client implements Outlet {
 
 class FakeHost implements AofWriterHost {
   ms = 1000;
-  hasPeers = true;
   isSaving = false;
   skipsSync = false;
   readonly mutations = new MutationLog();
-  readonly replyBarrier = new ReplyBarrier();
+  readonly replyBarrier = new TestBarrier();
   readonly output = new ClientOutput(this.replyBarrier);
   errorChanges = 0;
   readonly writeError = new Observable<string | undefined>(undefined, { emit: () => this.errorChanges++ });
@@ -140,9 +140,6 @@ class FakeHost implements AofWriterHost {
   closeClients(connections: ReadonlySet<Outlet>): void {
     this.closedClients.push(...connections);
   }
-  notice(text: string): void {
-    this.log.push(text);
-  }
   warn(text: string): void {
     this.log.push(text);
   }
@@ -158,7 +155,7 @@ class FakeHost implements AofWriterHost {
   }
 }
 
-test("always: the writes of one event-loop iteration share a write and an fsync, and all replies wait for the fsync, even replies to reads", async () => {
+test("always: the writes of one event-loop iteration share a write and an fsync, for which a reply waits that may reveal them", async () => {
   const host = new FakeHost("always");
   const [a, b] = [new Client(), new Client()];
   host.set("1");
@@ -247,6 +244,24 @@ test("always: fsync blocks the event loop on a fast disk, and moves to the backg
   host.ms += 60_000;
   expect([await ask(), await ask()]).toEqual(["in the background", "held"]);
   expect(client.seen).toBe("+".repeat(11));
+});
+
+test("always: fsync runs in the background while another client reads, even on a fast disk", async () => {
+  const host = new FakeHost("always");
+  const [writer, reader] = [new Client(), new Client()];
+  const blocksAfterReadOf = async (client: Client): Promise<boolean> => {
+    const { syncsWithin } = host.file;
+    host.replyBarrier.read(host.output, 1000, () => host.answer(client, "read"));
+    host.set("key");
+    host.answer(writer, "+");
+    await nextIteration();
+    if (host.file.isSyncing) host.file.synced();
+    return host.file.syncsWithin > syncsWithin;
+  };
+  expect(await blocksAfterReadOf(writer)).toBe(false); // No fsync has been measured yet.
+  expect(await blocksAfterReadOf(writer)).toBe(true);
+  expect(await blocksAfterReadOf(reader)).toBe(false);
+  expect(await blocksAfterReadOf(writer)).toBe(true);
 });
 
 test("always: if a fast disk stalls, the event loop continues and client replies stay buffered", async () => {
@@ -399,29 +414,6 @@ test("everysec: data is written before replies are sent, and synced once per sec
   expect(host.file.syncs.length).toBe(0);
 });
 
-test("everysec: writes are postponed for up to two seconds during a slow fsync", async () => {
-  const host = new FakeHost("everysec");
-  host.set("1");
-  await nextIteration();
-  host.ms += 1000;
-  host.writer.tick();
-  host.set("2");
-  await nextIteration();
-  expect([host.file.appends, host.writer.delayedSyncs]).toEqual([1, 0]);
-  host.ms += 1999;
-  host.writer.tick();
-  expect(host.file.appends).toBe(1);
-  host.ms += 1;
-  host.writer.tick();
-  expect([host.file.appends, host.writer.delayedSyncs]).toEqual([2, 1]);
-  expect(host.log.join()).toContain("Asynchronous AOF fsync is taking too long");
-  host.set("3");
-  await nextIteration();
-  expect(host.file.appends).toBe(2);
-  host.file.synced();
-  expect(host.file.appends).toBe(3);
-});
-
 test("fsync is skipped while no-appendfsync-on-rewrite applies", async () => {
   for (const policy of ["everysec", "always"] as const) {
     const host = new FakeHost(policy);
@@ -484,11 +476,16 @@ test("switching files flushes the old file first, and fails without losing data 
   host.file.isFull = false;
   host.writer.switchTo(next);
   expect([host.file.appends, next.appends]).toEqual([1, 0]);
+  const client = new Client();
   host.set("2");
+  host.answer(client, "OK");
   await nextIteration();
-  expect([host.file.appends, next.appends]).toEqual([1, 0]); // The new file is not written until the old one is synced.
+  host.ms += 60_000;
+  host.writer.tick();
+  expect([host.file.appends, next.appends, client.seen]).toEqual([1, 0, ""]); // The new file is not written until the old one is synced.
   host.file.synced();
-  expect([host.file.appends, next.appends]).toEqual([1, 1]);
+  await nextIteration();
+  expect([host.file.appends, next.appends, client.seen]).toEqual([1, 1, "OK"]);
   expect(host.file.sizeBytes).toBe(next.sizeBytes); // Both files begin with SELECT.
 });
 
@@ -533,15 +530,14 @@ test("unsynced data in the previous file holds back the synced offset until it i
   }
 });
 
-/** Returns a writer whose first write to the next file has waited two seconds for the previous file's fsync. */
-async function withOverdueWrite() {
+/** Returns a writer whose first write to the next file waits for the previous file's fsync. */
+async function withWaitingWrite() {
   const host = new FakeHost("everysec");
   const next = new TestFile();
   host.set("1");
   host.writer.switchTo(next);
   host.set("2");
   await nextIteration();
-  host.ms += 2000;
   return { host, next };
 }
 
@@ -549,23 +545,23 @@ test.each([
   [false, [0]],
   [true, []],
 ])(
-  "everysec: an overdue write first syncs the previous file, unless fsyncs are skipped (%p)",
+  "everysec: a write that cannot wait first syncs the previous file, unless fsyncs are skipped (%p)",
   async (skipsSync, expected) => {
-    const { host, next } = await withOverdueWrite();
+    const { host, next } = await withWaitingWrite();
     const appendsAtSync: number[] = [];
     host.file.duringBlockingSync = () => void appendsAtSync.push(next.appends);
     host.skipsSync = skipsSync;
-    host.writer.tick();
+    host.writer.drain();
     expect([appendsAtSync, next.appends]).toEqual([expected, 1]);
   },
 );
 
 test("everysec: if only the blocking fsync of the previous file fails, that file does not count as synced", async () => {
-  const { host, next } = await withOverdueWrite();
+  const { host, next } = await withWaitingWrite();
   host.file.duringBlockingSync = () => {
     throw new DiskError("file", "Input/output error");
   };
-  host.writer.tick();
+  host.writer.finish();
   expect([next.appends, host.writeError.value]).toEqual([0, "Input/output error"]);
   host.file.isErrorConsumed = true;
   host.file.synced();
@@ -576,8 +572,8 @@ test("everysec: if only the blocking fsync of the previous file fails, that file
 test.each([false, true])(
   "stopping during the previous file's fsync reports a durable log, unless that fsync failed (%p)",
   async (hasFailed) => {
-    const { host } = await withOverdueWrite();
-    host.writer.tick(); // the overdue write syncs the previous file too, but only one fsync gets an error
+    const { host } = await withWaitingWrite();
+    host.writer.drain(); // syncs the previous file too, but only one fsync gets an error
     if (hasFailed) host.file.synced(new DiskError("file", "Input/output error"));
     expect(host.writer.stop()).toBe(!hasFailed);
   },
@@ -607,7 +603,7 @@ test("buffered replies are sent when the policy changes from always", async () =
   host.set("2");
   host.answer(client, "OK");
   host.writer.policy = "no";
-  expect([client.seen, host.replyBarrier.fsync.hasCondition]).toEqual(["OKOK", false]);
+  expect(client.seen).toBe("OKOK");
   expect([host.stream.length, host.file.syncsNow]).toEqual([0, 1]); // The data was written and synced before the replies were sent.
   host.file.synced();
   await nextIteration();
@@ -623,9 +619,8 @@ test("switching to always syncs the previous incremental file first, so that ack
   expect(host.file.syncedBytes).toBe(host.file.sizeBytes);
 });
 
-test("requireWriteBeforeReply: a running fsync does not delay the write", async () => {
+test("everysec: a running fsync does not delay the write", async () => {
   const [host, client] = [new FakeHost("everysec"), new Client()];
-  host.writer.requireWriteBeforeReply();
   host.set("1");
   host.ms += 1000;
   host.writer.tick();
@@ -638,10 +633,9 @@ test("requireWriteBeforeReply: a running fsync does not delay the write", async 
 });
 
 test.each(["everysec", "no"] as const)(
-  "requireWriteBeforeReply with %s: a failed write is not acknowledged, and reads continue",
+  "%s: a failed write is not acknowledged, and reads continue",
   async (policy) => {
     const [host, writer, reader] = [new FakeHost(policy), new Client(), new Client()];
-    host.writer.requireWriteBeforeReply();
     host.file.isFull = true;
     host.set("1");
     host.answer(writer, "OK");
