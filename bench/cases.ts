@@ -31,6 +31,7 @@ import { run as mix } from "./peers/mix.ts";
 import { BENCHMARK_PROGRAM } from "./peers/redis-benchmark.ts";
 import { compareRuntimes } from "./peers/runtimes.ts";
 import { run as persistence } from "./persistence.ts";
+import { run as durability } from "./persistence/durability.ts";
 import { run as loading } from "./persistence/loading.ts";
 import { run as replay } from "./persistence/replay.ts";
 import { run as rolling } from "./cluster/rolling-restart.ts";
@@ -209,6 +210,12 @@ export const CASES: Readonly<Record<string, Case>> = {
   },
   refill: { run: refill, seconds: 240, topic: "memory after deletion and refill", needs: ["redis-server"] },
   eviction: { run: eviction, seconds: 120, topic: "hit rate under eviction", needs: ["redis-server"] },
+  durability: {
+    run: durability,
+    seconds: 150,
+    topic: "writes and reads with appendfsync always",
+    needs: ["redis-server", "redis-benchmark"],
+  },
   persistence: {
     run: persistence,
     seconds: 900,

@@ -6,8 +6,7 @@ import { measureRdb } from "./persistence/rdb.ts";
 export async function run(options: Options): Promise<Findings> {
   return mergeFindings([
     await measureRdb(options),
-    await measureAof("always", options),
-    await measureAof("everysec", options),
+    await measureAof(options),
     await measureRewrite(options),
   ]);
 }

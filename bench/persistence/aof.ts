@@ -1,20 +1,20 @@
-// AOF benchmarks: SET throughput with `appendfsync always` and `everysec`, and the duration of a rewrite.
+// AOF benchmarks: SET throughput with `appendfsync everysec`, and the duration of a rewrite.
 import { eventually } from "../../test/support/eventually.ts";
 import { AGAINST_REDIS_SERVER, atDepths, deployPair, SET } from "../groups/rows.ts";
 import { fill, infoField, withScope } from "../load.ts";
 import { measureRows, presentRows } from "../peers/groups.ts";
 import type { BenchedServer } from "../peers/rounds.ts";
 import { CPU, THROUGHPUT } from "../peers/tables.ts";
-import { AOF, loggedNode, ownerOfAllSlots } from "../peers/topologies.ts";
+import { loggedNode } from "../peers/topologies.ts";
 import { compact, type Findings, inTurns, median, type Options, pairedRatio, times } from "../report.ts";
 
 const keyCount = ({ isQuick }: Options): number => (isQuick ? 50_000 : 1_000_000);
 
-export function measureAof(appendfsync: "always" | "everysec", options: Options): Promise<Findings> {
+export function measureAof(options: Options): Promise<Findings> {
   return withScope(async (scope) => {
-    const servers = await deployPair(scope, ownerOfAllSlots({ ...AOF, appendfsync }));
+    const servers = await deployPair(scope, loggedNode);
     const load = { command: SET, range: keyCount(options) };
-    const rows = atDepths(`appendfsync ${appendfsync}, SET`, { 1: 100_000, 16: 1_000_000 }, load);
+    const rows = atDepths("appendfsync everysec, SET", { 1: 100_000, 16: 1_000_000 }, load);
     return presentRows(await measureRows(servers, rows, options), {
       title: "AOF under load",
       note: "cluster mode on, no rewrites",
