@@ -4,9 +4,5 @@ import { measureAof, measureRewrite } from "./persistence/aof.ts";
 import { measureRdb } from "./persistence/rdb.ts";
 
 export async function run(options: Options): Promise<Findings> {
-  return mergeFindings([
-    await measureRdb(options),
-    await measureAof(options),
-    await measureRewrite(options),
-  ]);
+  return mergeFindings([await measureRdb(options), await measureAof(options), await measureRewrite(options)]);
 }

@@ -49,14 +49,22 @@ async function measureRate(server: Server, load: Load, requests: number): Promis
   const writers = Array.from({ length: load.writers }, async (_, i) =>
     writeUntil(await server.connect(), `written:${i}`, stop.signal),
   );
-  const { rate } = await runRedisBenchmark({ ...load, port: server.port, range: RANGE }, requests, load.command);
+  const { rate } = await runRedisBenchmark(
+    { ...load, port: server.port, range: RANGE },
+    requests,
+    load.command,
+  );
   stop.abort();
   await Promise.all(writers);
   return rate;
 }
 
 /** Returns each product's rates, one per round. */
-function measureLoad(products: readonly Product[], load: Load, { isQuick, rounds }: Options): Promise<number[][]> {
+function measureLoad(
+  products: readonly Product[],
+  load: Load,
+  { isQuick, rounds }: Options,
+): Promise<number[][]> {
   return withScope(async (scope) => {
     const servers = await Promise.all(products.map((product) => startServer(scope, product, load)));
     const requests = load.requests / (isQuick ? QUICK_DIVISOR : 1);
@@ -77,7 +85,12 @@ export async function run(options: Options): Promise<Findings> {
     const [ours, ...peers] = await measureLoad(products, load, options);
     const ratio = Math.min(...peers.map((rates) => pairedRatio(ours!, rates)));
     figures[`${load.name}: ratio`] = ratio;
-    rows.push([load.name, load.peerPolicy, ...[ours!, ...peers].map((rates) => compact(median(rates))), times(ratio)]);
+    rows.push([
+      load.name,
+      load.peerPolicy,
+      ...[ours!, ...peers].map((rates) => compact(median(rates))),
+      times(ratio),
+    ]);
   }
   const table = {
     title: "Durable by default: requests/s",
