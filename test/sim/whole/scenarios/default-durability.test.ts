@@ -1,4 +1,5 @@
-// Without options, every acknowledged write survives a power cut and a full disk.
+// Without options, every acknowledged write survives a power cut and a full disk. Under the other fsync policies,
+// it survives a full disk and a kill, because no reply is sent before the write is in the file.
 import { expect } from "bun:test";
 import type { Argument } from "../../../support/resp.ts";
 import type { Simulation } from "../../io/simulation.ts";
@@ -119,3 +120,9 @@ for (const [name, deploy] of Object.entries(DEPLOYMENTS))
     scenario(`${name} without options keeps every acknowledged write through ${faultName}`, async (sim) =>
       keepsWrites(sim, await deploy(sim), fault),
     );
+
+for (const appendfsync of ["everysec", "no"])
+  scenario(
+    `appendfsync ${appendfsync} keeps every acknowledged write through a full disk and a kill`,
+    async (sim) => keepsWrites(sim, await single(sim, { appendfsync }), fillDisks),
+  );
