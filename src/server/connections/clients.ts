@@ -228,10 +228,11 @@ export class Clients implements ClientHost {
     acks.register(condition);
   }
 
-  /** Called before a client uses a key. */
+  /** Called before a client uses a key, or gets a push about one. */
   requireAcksFor(client: ClientConnection): void {
+    if (!this.parts.replyBarrier.acks.hasCondition) return;
     client.setGate(NEEDS_ACKS, false);
-    client.output.waitsForAcks = this.parts.replyBarrier.acks.hasCondition && !client.fillsSlots;
+    client.output.waitsForAcks = !client.fillsSlots;
   }
 
   closeAll(): void {

@@ -2,6 +2,7 @@
 // reveal is as safe as the configuration promises. Output passes these conditions in this order:
 //
 //   subscriptions  all publishing nodes know the client's subscriptions (per client, in cluster mode)
+//                  and a suspended script that has sent the client a push has logged its writes
 //   acks           enough replicas have acknowledged the log (`cluster-write-acks`)
 //   aof            the AOF is written, and with `appendfsync always` on disk
 //
@@ -218,6 +219,9 @@ export class ReplyBarrier {
   readonly acks: ReplyQueue;
   /** The sequence number of the last subscription of each client that waits for a confirmation. */
   readonly #unconfirmed = new Map<ClientOutput, number>();
+  #confirmedSeq = 0;
+  /** True from `awaitUnit` until `onUnitLogged`. */
+  awaitsUnit = false;
   /** An upper bound of the queued output of closed connections. */
   #closedBytes = 0;
 
@@ -249,7 +253,21 @@ export class ReplyBarrier {
     this.#unconfirmed.set(output, seq);
   }
 
+  /** Queues a client's further output until `onUnitLogged`. No log offset covers the writes of an unfinished script. */
+  awaitUnit(output: ClientOutput): void {
+    if (!this.aof.hasCondition && !this.acks.hasCondition) return;
+    this.awaitsUnit = true;
+    if (!this.#unconfirmed.has(output)) this.awaitSubscription(output, 0);
+  }
+
+  onUnitLogged(): void {
+    this.awaitsUnit = false;
+    this.confirmSubscriptions(this.#confirmedSeq);
+  }
+
   confirmSubscriptions(confirmedSeq: number): void {
+    this.#confirmedSeq = confirmedSeq;
+    if (this.awaitsUnit) return;
     for (const [output, seq] of this.#unconfirmed) {
       const queue = output.subscriptions!;
       queue.next = output.sharedQueue;
@@ -264,7 +282,7 @@ export class ReplyBarrier {
 
 /** One client's entry into the barrier. */
 export class ClientOutput implements OutputBuffer {
-  /** Set when the client first uses a key. A client that only monitors the node never waits for replicas. */
+  /** Set when the client first uses a key, or gets a push about one. A health check never waits for replicas. */
   waitsForAcks = false;
   subscriptions: ReplyQueue | undefined;
 

@@ -143,8 +143,10 @@ export class CommandObserver implements LoggedArgs {
     const bytes = new TextEncoder().encode(`${line}\r\n`);
     this.parts.pushes.flushIfNeeded();
     const begin = this.parts.pushes.write(bytes);
-    for (const monitor of this.parts.clients.monitors)
+    for (const monitor of this.parts.clients.monitors) {
+      this.parts.clients.requireAcksFor(monitor);
       this.parts.pushes.enqueue(monitor, "after", begin, this.parts.pushes.length);
+    }
   }
 
   get count(): number {

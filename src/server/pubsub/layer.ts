@@ -33,8 +33,8 @@ export function createPubSub(lower: LowerLayers): PubSubLayer {
   const { acl } = lower.access;
   const { changes, feed, frame } = lower.writes;
 
-  const pushes = new Pushes(replies);
-  const pubsub = new NodePubSub({ keys, memory, pushes, replyBarrier });
+  const pushes = new Pushes(replies, replyBarrier, changes);
+  const pubsub = new NodePubSub({ clients, keys, memory, pushes, replyBarrier });
   const notifications = new Notifications(memory, pubsub, pushes, conditions, config);
   const tracking = new KeyTracking({ args, clients, config, feed, gates, memory, pushes, table });
   const blockedClients = new BlockedClients({ logs, pushes, replies, reply, stats });

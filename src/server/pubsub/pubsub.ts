@@ -20,6 +20,7 @@ import type { Keys } from "../../engine/keys.ts";
 import type { Memory } from "../../engine/memory.ts";
 import { Emitter } from "../base/emitter.ts";
 import { connectionOf, type ClientConnection } from "../connections/client.ts";
+import type { Clients } from "../connections/clients.ts";
 import type { ReplyBarrier } from "../connections/reply-barrier.ts";
 import { ChannelNames } from "./channel-names.ts";
 import { MessageWriter } from "./message-writer.ts";
@@ -67,6 +68,7 @@ interface ShardChannelSlot {
 }
 
 interface PubSubParts {
+  readonly clients: Pick<Clients, "requireAcksFor">;
   readonly pushes: Pushes;
   readonly replyBarrier: ReplyBarrier;
   readonly keys: Keys;
@@ -335,9 +337,11 @@ export class NodePubSub implements PubSub {
     let otherFrom = -1;
     let otherTo = -1;
     const numbered = this.#numbered;
+    const needsAcks = this.parts.replyBarrier.acks.hasCondition && channel.startsWith("__key");
     for (const client of subscribers) {
       if (numbered !== undefined && this.#isPast(client, numbered)) continue;
       if (!client.user.canReceiveMessage(channel)) continue;
+      if (needsAcks) this.parts.clients.requireAcksFor(client); // a keyspace notification reveals a write
       if (protocol === undefined) {
         protocol = client.protocol;
         from = this.#message.write(typeByte(protocol), head);

@@ -15,6 +15,7 @@ import { head, headerLength } from "../../resp/encode.ts";
 import { OUT_OF_MEMORY } from "../../resp/errors.ts";
 import { READY } from "../connections/client-state.ts";
 import type { ClientConnection } from "../connections/client.ts";
+import type { ReplyBarrier } from "../connections/reply-barrier.ts";
 
 /** Position relative to the running request's reply. `here` means after it if any part of it is written. */
 export type PushPosition = "before" | "here" | "after";
@@ -51,7 +52,11 @@ export class Pushes {
   #view: Uint8Array = NO_BYTES;
   #viewFrom = 0;
 
-  constructor(private readonly replies: ReplyArena) {}
+  constructor(
+    private readonly replies: ReplyArena,
+    private readonly barrier: Pick<ReplyBarrier, "awaitsUnit" | "awaitUnit" | "onUnitLogged">,
+    private readonly changes: { readonly isInsideUnit: boolean },
+  ) {}
 
   beginBatch(): void {
     this.#isBatching = true;
@@ -61,6 +66,7 @@ export class Pushes {
     this.#isBatching = false;
     if (!this.#isInGroup || this.#isUrgent) this.#flush();
     else this.#finishedLength = this.#length;
+    if (this.barrier.awaitsUnit && !this.changes.isInsideUnit) this.barrier.onUnitLogged();
   }
 
   /** Until `endGroup`, the caller must call `flushIfNeeded` before a batch of a client with pending pushes. */
@@ -180,8 +186,10 @@ export class Pushes {
 
   #flush(): void {
     this.#finishedLength = 0; // first, because an output limit may close a client below
+    const isUnlogged = this.#pendingClients.length > 0 && this.changes.isInsideUnit;
     for (const client of this.#pendingClients) {
       const runs = client.pushes;
+      if (isUnlogged && !client.isFinishing) this.barrier.awaitUnit(client.output);
       if (!client.isFinishing) client.push(this.#joined(runs));
       clear(runs);
     }

@@ -330,6 +330,7 @@ export class KeyTracking implements Tracking, KeyListener {
   }
 
   #push(target: ClientConnection, text: string): void {
+    this.parts.clients.requireAcksFor(target);
     this.parts.pushes.send(target, bytesOf(text), this.#position);
   }
 }

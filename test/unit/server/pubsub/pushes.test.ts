@@ -40,7 +40,8 @@ function createFixture(): { pushes: Pushes; replies: ReplyArena; reply: (text: s
     replies.bytes.set(bytes(text), replies.end);
     replies.end += text.length;
   };
-  return { pushes: new Pushes(replies), replies, reply };
+  const barrier = { awaitsUnit: false, awaitUnit: () => {}, onUnitLogged: () => {} };
+  return { pushes: new Pushes(replies, barrier, { isInsideUnit: false }), replies, reply };
 }
 
 describe("the client whose request is running", () => {
