@@ -75,11 +75,6 @@ export class Connection {
     return this.#socket?.peer.inputEndedAtMs ?? 0;
   }
 
-  /** True if all requests have reached the server's machine. */
-  get isDelivered(): boolean {
-    return this.#unsent.length === 0 && this.#socket?.hasBytesInTransit !== true;
-  }
-
   /** Sends one request. An error reply is a string that starts with "-". */
   async call(...args: readonly Argument[]): Promise<Plain> {
     return (await this.pipeline([args]))[0]!;

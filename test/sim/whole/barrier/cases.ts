@@ -1,18 +1,21 @@
 // The changes that must stay hidden until they are committed, each with the requests that would reveal it.
 // `@` stands for a key prefix that no other case uses, and `%` for a name of the same kind.
 import type { Argument } from "../../../support/resp.ts";
-import type { Observer } from "./observers.ts";
+import { payload, text } from "../../../support/rdb/rdbforms.ts";
+import { creationOf, nameOf, on, SAMPLES } from "../../contract/samples.ts";
+import { luaSpin } from "../steps.ts";
+import { type Observer, OBSERVERS } from "./observers.ts";
 import type { Testbed } from "./testbed.ts";
 
 /** A string is split at spaces. In a read, a semicolon separates the requests of a pipeline. */
-export type Request = string | readonly string[];
+export type Request = string | readonly Argument[];
 
 export interface Case {
   readonly name: string;
   /** Committed before the change. */
   readonly setup?: readonly Request[];
   /** Makes the node change data by itself, or when the requests of `change` read it. */
-  readonly cause?: (bed: Testbed) => Promise<void> | void;
+  readonly cause?: (bed: Testbed, prefix: string) => Promise<void> | void;
   /** Requests on one connection. */
   readonly change?: readonly Request[];
   /** Each of these must have different replies before and after the change. */
@@ -21,8 +24,10 @@ export interface Case {
   readonly dependents?: readonly Request[];
   /** A client sends `before` ahead of the change, and `after` behind it. The last reply depends on the change. */
   readonly waiter?: { readonly before: Request; readonly after?: readonly Request[] };
-  /** An observer without which the case would test nothing. */
-  readonly observer?: Observer;
+  /** Observers that always join. The seed chooses the others. */
+  readonly observers?: readonly Observer[];
+  /** MONITOR shows the request before it has changed anything, because it first asks other nodes. */
+  readonly runsLater?: boolean;
   /** The change cannot be put into a transaction or a script. */
   readonly isUnwrapped?: boolean;
   /** The change affects the keys of other cases, so no change follows it in a round. */
@@ -32,7 +37,10 @@ export interface Case {
 
 export function argumentsOf(request: Request, prefix: string): Argument[] {
   const words = typeof request === "string" ? request.split(" ") : request;
-  return words.map((word) => word.replaceAll("@", prefix).replaceAll("%", prefix.replaceAll(/\W/g, "")));
+  const name = prefix.replaceAll(/\W/g, "");
+  return words.map((word) =>
+    typeof word === "string" ? word.replaceAll("@", prefix).replaceAll("%", name) : word,
+  );
 }
 
 /** Longer than every buffer that replies or log records share. */
@@ -64,6 +72,24 @@ async function expireActively(bed: Testbed): Promise<void> {
 function evict({ master }: Testbed): void {
   const limit = master.node!.memory.usedBytes - LARGE.length / 2;
   void master.connect().call("CONFIG", "SET", "maxmemory-policy", "volatile-ttl", "maxmemory", limit);
+}
+
+/** No reply waits for this write. */
+function writeSilently({ master }: Testbed, prefix: string): void {
+  void master.connect().pipeline([
+    ["CLIENT", "REPLY", "OFF"],
+    ["SET", `${prefix}a`, 1],
+  ]);
+}
+
+/** While the script is suspended, the node refuses to kill it. Those replies leave before its write is logged. */
+async function runLongScript({ sim, master }: Testbed, prefix: string): Promise<void> {
+  const script = `redis.call('SET', KEYS[1], 1) redis.call('PUBLISH', KEYS[1], 1) ${luaSpin(150)}`;
+  void master.connect().call("EVAL", script, 1, `${prefix}a`);
+  for (let waitedMs = 0; waitedMs < 150; waitedMs += 10) {
+    await sim.sleep(10);
+    void master.connect().call("SCRIPT", "KILL");
+  }
 }
 
 const INDEX = "FT.CREATE %index PREFIX 1 @ SCHEMA color TAG";
@@ -133,6 +159,12 @@ export const CASES: readonly Case[] = [
     dependents: ["GET @a", "MGET @b @a"],
   },
   {
+    name: "a value that RESTORE decodes in steps",
+    change: [["RESTORE", "@a", 0, payload([0, ...text(LARGE.slice(0, 300_000))])]],
+    reads: ["STRLEN @a"],
+  },
+  { name: "a write without a reply", cause: writeSilently, reads: ["GET @a"] },
+  {
     name: "a new TTL",
     setup: ["SET @a 1"],
     change: [`EXPIREAT @a ${FAR_FUTURE}`],
@@ -179,7 +211,8 @@ export const CASES: readonly Case[] = [
     name: "a weight of SORT BY",
     setup: SORTED,
     change: ["SET @weight1 3"],
-    reads: ["SORT @list BY @weight*"],
+    reads: ["SORT_RO @list BY @weight*"],
+    dependents: ["SORT @list BY @weight*"],
   },
   {
     name: "a value of SORT GET",
@@ -241,14 +274,14 @@ export const CASES: readonly Case[] = [
   },
   {
     name: "a transaction that publishes",
-    observer: "a subscriber",
+    observers: ["a subscriber"],
     change: ["MULTI", "PUBLISH @channel before", "SET @a 1", "PUBLISH @channel after", "SET @b 1", "EXEC"],
     reads: ["GET @a", "GET @b"],
     isUnwrapped: true,
   },
   {
     name: "a script that publishes",
-    observer: "a subscriber",
+    observers: ["a subscriber"],
     change: [
       ["EVAL", "redis.call('PUBLISH', ARGV[1], 1) redis.call('SET', KEYS[1], 1)", "1", "@a", "@channel"],
     ],
@@ -266,6 +299,13 @@ export const CASES: readonly Case[] = [
     change: [["EVAL", "redis.call('SET', KEYS[1], 1) return redis.pcall('LLEN', KEYS[1]).err", "1", "@a"]],
     reads: ["GET @a"],
     isUnwrapped: true,
+  },
+  {
+    name: "a script that is suspended after a write",
+    setup: ["CONFIG SET busy-reply-threshold 20"],
+    cause: runLongScript,
+    observers: OBSERVERS,
+    reads: ["GET @a"],
   },
   {
     name: "a replaced function",
@@ -331,6 +371,15 @@ export const CASES: readonly Case[] = [
     change: ["DEL @a"],
     reads: ["FT.SEARCH %index * LIMIT 0 0"],
   },
+  {
+    name: "a document that is dropped with its index",
+    setup: [INDEX, "HSET @a color red"],
+    change: ["FT.DROPINDEX %index DD"],
+    reads: ["HGET @a color", "FT.SEARCH %index *"],
+    isUnwrapped: true,
+    runsLater: true,
+  },
+  { name: "a suggestion", change: ["FT.SUGADD @a word 1"], reads: ["FT.SUGGET @a wo"] },
   {
     name: "lazy expiry",
     setup: [`SET @a 1 EX ${TTL_S}`],
@@ -408,5 +457,18 @@ export const CASES: readonly Case[] = [
   },
 ];
 
-/** Reads over the whole keyspace, which run with every case. */
-export const KEYSPACE_READS: readonly Request[] = ["DBSIZE", "KEYS *", "SCAN 0 COUNT 1000", "INFO keyspace"];
+/** A change to each way in which the engine stores a value. Many of these values are large, so a run takes only a few. */
+export const STORAGE_CASES: readonly Case[] = SAMPLES.map((sample) => ({
+  name: `a change to ${nameOf(sample)}`,
+  setup: creationOf(sample, "@a"),
+  change: [on("@a", sample.change)],
+  reads: ["DUMP @a"],
+}));
+
+/** Reads over the whole keyspace, which run with every case. INFO waits for replicas only after a key was used. */
+export const KEYSPACE_READS: readonly Request[] = [
+  "DBSIZE",
+  "KEYS *",
+  "SCAN 0 COUNT 1000",
+  "EXISTS @; INFO keyspace",
+];

@@ -1,7 +1,7 @@
 // Clients that receive output without a request: subscribers, tracking clients and MONITOR.
 import type { Argument } from "../../../support/resp.ts";
 import type { Connection } from "../connection.ts";
-import { connect, TAG, type Testbed } from "./testbed.ts";
+import { TAG, type Testbed } from "./testbed.ts";
 
 export const OBSERVERS = [
   "a subscriber",
@@ -19,10 +19,15 @@ type Requests = readonly (readonly Argument[])[];
  * Connects an observer. Returns the connection that receives the output, followed by any other that it needs.
  * @param reads the requests whose keys a tracking client caches
  */
-export async function observe(bed: Testbed, observer: Observer, reads: Requests): Promise<Connection[]> {
-  const client = connect(bed);
+export async function observe(
+  { master }: Testbed,
+  observer: Observer,
+  reads: Requests,
+): Promise<Connection[]> {
+  const client = master.connect();
   switch (observer) {
     case "a subscriber":
+      await client.must("EXISTS", TAG); // messages wait for replicas only on a connection that has used a key
       await client.must("PSUBSCRIBE", `${TAG}*`);
       return [client];
     case "a subscriber of keyspace notifications":
@@ -39,7 +44,7 @@ export async function observe(bed: Testbed, observer: Observer, reads: Requests)
       await client.must("CLIENT", "TRACKING", "ON", "BCAST");
       return [client];
     case "the target of a tracking redirect": {
-      const reader = connect(bed);
+      const reader = master.connect();
       await reader.must("CLIENT", "TRACKING", "ON", "REDIRECT", Number(await client.must("CLIENT", "ID")));
       await client.must("SUBSCRIBE", "__redis__:invalidate");
       void (await reader.pipeline(reads));

@@ -9,7 +9,7 @@ import type { Server } from "../server.ts";
 import { argumentsOf, type Case, KEYSPACE_READS, type Request } from "./cases.ts";
 import { CommitPoint } from "./commit-point.ts";
 import { observe, type Observer } from "./observers.ts";
-import { connect, Leak, TAG, type Testbed } from "./testbed.ts";
+import { Leak, TAG, type Testbed } from "./testbed.ts";
 import { type Pipeline, UNTOUCHED, WRAPPERS } from "./wrappers.ts";
 
 /** A request has reached the node and has run after this time. */
@@ -81,6 +81,8 @@ export class Round {
       await this.#apply(change);
       stages.push(ask());
       await sim.sleep(DELIVERY_MS);
+      this.#sendDependents(change);
+      await sim.sleep(DELIVERY_MS);
       await sim.poll(() => change.point!.isWritten, BATCHING_MS, 5);
     }
     // The end of one fsync must not release what needs the next.
@@ -100,7 +102,7 @@ export class Round {
   }
 
   #connect(server = this.bed.master): Connection {
-    this.#connections.push(connect(this.bed, server));
+    this.#connections.push(server.connect());
     return this.#connections.at(-1)!;
   }
 
@@ -134,11 +136,14 @@ export class Round {
   }
 
   #probes(): Probe[] {
-    const { master, peer } = this.bed;
-    const probes: Probe[] = KEYSPACE_READS.map((read) => ({
-      server: master,
-      requests: pipelineOf([read], ""),
-    }));
+    const { sim, master, peer } = this.bed;
+    const probes = KEYSPACE_READS.flatMap((read): Probe[] => {
+      const requests = pipelineOf([read], TAG);
+      return [requests, sim.random.pick(WRAPPERS)(requests)].map((each) => ({
+        server: master,
+        requests: each,
+      }));
+    });
     for (const change of this.#changes)
       for (const read of change.of.reads) {
         const requests = pipelineOf([read], change.prefix);
@@ -162,17 +167,22 @@ export class Round {
     const { bed } = this;
     const { of, prefix } = change;
     change.point = new CommitPoint(bed.inSync);
-    await of.cause?.(bed);
+    const { changes } = bed.master.node!.layers.writes;
+    const { loggedBytes } = changes;
+    await of.cause?.(bed, prefix);
     if (of.change !== undefined) {
       const requests = pipelineOf(of.change, prefix);
       const isPlain = of.isUnwrapped === true || bed.sim.random.chance(0.5);
       this.#expectToWait(change, isPlain ? requests : bed.sim.random.pick(WRAPPERS)(requests));
     }
+    // A large request takes several round trips, or several steps.
+    await bed.sim.until(`${of.name} has run`, () => changes.loggedBytes > loggedBytes, 200, 1);
     await bed.sim.sleep(DELIVERY_MS);
-    // A large request arrives in several round trips.
-    const isDelivered = (): boolean => this.#connections.every((connection) => connection.isDelivered);
-    await bed.sim.until("the change has arrived", isDelivered, 1000, DELIVERY_MS);
-    await bed.sim.sleep(DELIVERY_MS);
+  }
+
+  /** These requests follow the reads, because a write that changes nothing may make later reads wait too. */
+  #sendDependents(change: Change): void {
+    const { of, prefix } = change;
     for (const request of of.dependents ?? []) this.#expectToWait(change, pipelineOf([request], prefix));
     if (of.waiter?.after !== undefined)
       this.#expectToWait(change, pipelineOf(of.waiter.after, prefix), change.waiter);
@@ -234,7 +244,8 @@ function isAbout({ of, prefix }: Change, observer: Observer, push: Plain): boole
     const isFlush = of.isLast === true && Array.isArray(push) && push.at(-1) === null;
     return isFlush || JSON.stringify(push).includes(prefix);
   }
-  if (of.change === undefined || of.cause !== undefined) return false;
+  if (of.change === undefined) return String(push).includes(`] "SET" "${prefix}`);
+  if (of.cause !== undefined || of.runsLater === true) return false;
   const writes = pipelineOf(of.change, prefix).filter(
     ([name]) => !/^(MULTI|EXEC|SELECT|EVAL)$/.test(String(name)),
   );

@@ -1,6 +1,5 @@
 // The deployments in which the reply barrier is checked, and the disks that must have a committed write.
 import type { Simulation } from "../../io/simulation.ts";
-import type { Connection } from "../connection.ts";
 import type { Server } from "../server.ts";
 import { startCluster, startStandalone } from "../steps.ts";
 
@@ -45,11 +44,4 @@ export async function startTestbed(sim: Simulation, deployment: Deployment): Pro
   await cluster.retry(master, "SET", `${TAG}ready`, 1);
   const peer = cluster.servers.find((server) => server.isMaster && server !== master)!;
   return { sim, master, inSync: cluster.shardOf(master), peer };
-}
-
-/** Opens a connection. Its output waits for replicas only after it has used a key. */
-export function connect({ master, inSync }: Testbed, server = master): Connection {
-  const client = server.connect();
-  if (inSync.length > 1) void client.call("EXISTS", TAG);
-  return client;
 }
