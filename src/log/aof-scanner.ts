@@ -50,6 +50,7 @@ export class AofScanner {
   #argumentsLeft = 0;
   /** Unread bytes of the current argument. */
   #bytesLeft = 0;
+  #argumentAt = 0;
   /**
    * The command name. It is collected only if the command could be MULTI or EXEC: a name of at most five
    * bytes, without arguments. Otherwise undefined.
@@ -131,6 +132,11 @@ export class AofScanner {
     return origin && { replId: origin.replId, offset: Math.max(0, origin.offset + this.completeOffset) };
   }
 
+  /** If the input so far ends inside an argument, the offset of that argument's first byte. */
+  get unfinishedArgumentAt(): number | undefined {
+    return this.#state === "argument" ? this.#argumentAt : undefined;
+  }
+
   get isInTransaction(): boolean {
     return this.#isInTransaction;
   }
@@ -172,6 +178,7 @@ export class AofScanner {
         }
         if (!this.#endsNumber(byte)) return;
         this.#bytesLeft = this.#number;
+        this.#argumentAt = this.#at + 1;
         if (this.#number > 5) this.#commandName = undefined;
         return this.#enter(this.#bytesLeft === 0 ? "end" : "argument");
       case "end":

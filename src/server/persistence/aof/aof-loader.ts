@@ -6,6 +6,7 @@ import { DiskError, InputFile, truncate } from "../../../io/disk.ts";
 import type { AckState } from "../../../log/aof-ack-state.ts";
 import type { StreamPosition } from "../../../log/aof-position.ts";
 import { AofError } from "../../../log/aof-scanner.ts";
+import { endsWithCommand } from "../../../log/aof-tail.ts";
 import { partsOf } from "../../../log/aof-manifest.ts";
 import { toUnicode } from "../../../resp/byte-text.ts";
 import { cannotLoad, describeDataError, isDataError } from "../load-errors.ts";
@@ -120,10 +121,14 @@ class FileReader extends AofReplay {
     this.parts.log.notice(`DB loaded from ${this.label}: ${seconds} seconds`);
   }
 
-  protected onTruncated(validBytes: number): void {
+  protected onTruncated(validBytes: number, argumentAt?: number): void {
     const { config, log } = this.parts;
     const location = `${this.path}, at byte ${validBytes}`;
     if (!this.isLast) throw cannotLoad(location, "the truncated file is not the last file", UNEXPECTED_END);
+    if (argumentAt !== undefined && endsWithCommand(this.#readFrom(argumentAt))) {
+      const reason = `the length before byte ${argumentAt} exceeds the file, although complete commands follow. Back up the file. Then correct that length, or truncate the file to ${validBytes} bytes if a crash has cut off a value that contains commands`;
+      throw cannotLoad(location, reason, BAD_FORMAT);
+    }
     if (!config.flag("aof-load-truncated")) {
       const reason =
         "the last command or transaction is incomplete. To discard it, back up the file and set aof-load-truncated yes";
@@ -133,6 +138,15 @@ class FileReader extends AofReplay {
     log.warn(`!!! Truncating the AOF ${this.path} at offset ${validBytes} !!!`);
     truncate(this.path, validBytes);
     this.#readBytes = validBytes;
+  }
+
+  #readFrom(offset: number): Uint8Array {
+    const file = new InputFile(this.path);
+    try {
+      return file.readAt(offset, this.dataBytes - offset);
+    } finally {
+      file.close();
+    }
   }
 
   #attempt(run: () => void): void {

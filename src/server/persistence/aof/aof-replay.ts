@@ -53,8 +53,11 @@ export abstract class AofReplay implements DataReader {
 
   constructor(protected readonly parts: AofReplayParts) {}
 
-  /** The file ends inside a command or a transaction, after a valid prefix of `validBytes`. */
-  protected abstract onTruncated(validBytes: number): void;
+  /**
+   * The file ends inside a command or a transaction, after a valid prefix of `validBytes`.
+   * @param argumentAt the offset of the argument in which the file ends, if any
+   */
+  protected abstract onTruncated(validBytes: number, argumentAt?: number): void;
 
   /** The RDB's `used-mem` field. */
   get usedMemory(): number {
@@ -95,7 +98,7 @@ export abstract class AofReplay implements DataReader {
     const scanner = this.#scanner;
     if (scanner === undefined || scanner.isComplete) return;
     if (scanner.isInTransaction) this.parts.log.warn("Revert incomplete MULTI/EXEC transaction in AOF file");
-    this.onTruncated(scanner.completeOffset);
+    this.onTruncated(scanner.completeOffset, scanner.unfinishedArgumentAt);
   }
 
   abandon(): void {

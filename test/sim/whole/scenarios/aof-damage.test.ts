@@ -100,6 +100,26 @@ test.each([
   });
 });
 
+test("a damaged length stops the start, instead of truncating the later commands", () => {
+  simulate(1, async (sim) => {
+    const server = await started(sim, "always");
+    await server.must("SET", "large", LARGE);
+    await server.must("SET", "later", "a\r\n*b");
+    server.kill();
+    const intact = server.volume.read(INCREMENT)!;
+    const damaged = Buffer.from(intact.toString("latin1").replace("$40000", "$50000"), "latin1");
+    server.volume.write(INCREMENT, damaged);
+    await expectStartToFail(sim, server);
+    expect(sim.lines.join("\n")).toContain("although complete commands follow");
+    expect(server.volume.read(INCREMENT)).toEqual(damaged);
+    // A torn value is still truncated if it merely contains commands.
+    const torn = "*3\r\n$3\r\nSET\r\n$4\r\ntorn\r\n$99\r\n\r\n*1\r\n$4\r\nPING\r\n*1\r\n$4\r\nPI";
+    server.volume.write(INCREMENT, Buffer.concat([intact, Buffer.from(torn)]));
+    await start(sim, server);
+    expect(await server.must("EXISTS", "before", "large", "later", "torn")).toBe(3);
+  });
+});
+
 test("a truncated increment stops the start until the later increment is emptied", () => {
   simulate(1, async (sim) => {
     const server = await started(sim, "no");

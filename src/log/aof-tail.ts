@@ -1,0 +1,23 @@
+// Tells a write that a crash has cut off from a damaged length. Both leave an argument that extends beyond the end of
+// the file, but a damaged length also swallows all later commands, which a truncation would delete.
+import { AofError, AofScanner } from "./aof-scanner.ts";
+
+const [LF, ASTERISK] = [10, 42];
+/** Bounds the work for a value that is full of RESP. */
+const MAX_CANDIDATES = 100;
+
+/** Returns true if the bytes of an unfinished argument end with a complete command. */
+export function endsWithCommand(bytes: Uint8Array): boolean {
+  for (let at = bytes.length - 1, candidates = 0; at > 0 && candidates < MAX_CANDIDATES; at--) {
+    if (bytes[at] !== ASTERISK || bytes[at - 1] !== LF) continue;
+    candidates++;
+    const scanner = new AofScanner(() => {});
+    try {
+      scanner.feed(bytes.subarray(at));
+      if (scanner.isComplete) return true;
+    } catch (error) {
+      if (!(error instanceof AofError)) throw error;
+    }
+  }
+  return false;
+}
