@@ -10,8 +10,8 @@ export type DirectiveValue = string | number | boolean | readonly (string | numb
 
 /**
  * Configuration directives, named as in redis.conf: `{ maxmemory: "1gb", "cluster-node-timeout": 2000 }`. A
- * directive without effect causes a warning. These include `port` and `dir`, which are options, and the
- * process-level directives, such as `daemonize` and `pidfile`.
+ * directive without effect causes a warning. These include `port`, which is an option, and the process-level
+ * directives, such as `daemonize` and `pidfile`. `dir` is an option too, and is refused here.
  */
 export type Directives = Readonly<Record<string, DirectiveValue>>;
 

@@ -39,7 +39,7 @@ export async function open(options: OpenOptions): Promise<OpenedServer> {
     );
   const given = readSettings(options);
   const settings = { ...given, dir: provideDirectory(absolute(given.dir)) };
-  warnOfUnsafeLocation(settings.dir);
+  checkLocation(settings.dir);
   if (!directories.has(settings.dir)) prepareDirectory(settings.dir);
   const directory = directories.get(settings.dir) ?? new OpenedDirectory(settings);
   directories.set(settings.dir, directory);
@@ -64,9 +64,11 @@ function prepareDirectory(dir: string): void {
   if (isNew) hideDirectory(dir);
 }
 
-function warnOfUnsafeLocation(dir: string): void {
+function checkLocation(dir: string): void {
   if (/[\\/]\.next[\\/]/.test(dir))
-    warn(`the next build of Next.js deletes ${dir}: give openServer an absolute dir outside the project`);
+    throw new StartError(
+      `the next build of Next.js deletes ${dir}: give openServer an absolute dir outside the project, and move any data there`,
+    );
   if (isOnNetworkFileSystem(dir))
     warn(`${dir} is on a network file system: if another machine opens it too, the data can be damaged`);
 }

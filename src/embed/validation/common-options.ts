@@ -2,7 +2,7 @@
 import type { Directives, DirectiveValue, OnCrash, OpenOptions } from "../api.ts";
 import { ignoreInvalid, readInteger, readOptionalOptions, readTimeout } from "./arguments.ts";
 import { readDirectory } from "./directory.ts";
-import { explainUnknown, START_OPTIONS, type StartFunction } from "./start-warnings.ts";
+import { explainUnknown, refuseMisplaced, START_OPTIONS, type StartFunction } from "./start-warnings.ts";
 import { invalid, isObject, type Options, readObject } from "./values.ts";
 
 type Readers = Readonly<Record<string, (value: unknown) => unknown>>;
@@ -24,6 +24,7 @@ export function readStartOptions<R extends Readers>(
   readers: R,
 ): Values<R> {
   const names = START_OPTIONS[method];
+  if (isObject(value)) refuseMisplaced(method, value);
   const options: Options = readOptionalOptions(method, value, names, (name) => explainUnknown(method, name));
   const given = names.filter((name) => options[name] !== undefined);
   return Object.fromEntries(given.map((name) => [name, readers[name]!(options[name])])) as Values<R>;

@@ -1,6 +1,8 @@
 // Finds the right option for a start option that has no effect: an unknown option, or a directive that the library sets itself.
 import { findDirective } from "../../config/directives.ts";
+import { nearest } from "../../config/nearest.ts";
 import type { Directives } from "../api.ts";
+import { ArgumentError, isObject, type Options } from "./values.ts";
 import { warn } from "./warnings.ts";
 
 const INTERCEPT_OPTIONS = ["intercept", "onUnhandledRequest", "realServers", "nativeClients"] as const;
@@ -37,12 +39,13 @@ export const START_OPTIONS = {
 
 export type StartFunction = keyof typeof START_OPTIONS;
 
+const PASSWORD = /^(password|pass|auth|authpass|requirepass)$/;
+
+const plainName = (name: string): string => name.toLowerCase().replaceAll(/[-_]/g, "");
+
 /** The names that client libraries and other test servers use, in lower case without separators. */
 const SYNONYMS: readonly (readonly [RegExp, string])[] = [
-  [
-    /^(password|pass|auth|authpass)$/,
-    "the nodes require no password unless config.requirepass or the option 'users' sets one",
-  ],
+  [PASSWORD, "only config.requirepass and the option 'users' set passwords"],
   [/^(user|username|acl)$/, "define ACL users with the option 'users'"],
   [/^(host|hostname|ip|address)$/, "config.bind sets the address"],
   [/^(ssl|secure)$/, "use the option 'tls'"],
@@ -57,7 +60,7 @@ const SYNONYMS: readonly (readonly [RegExp, string])[] = [
 
 /** Returns a hint for an unknown option, or undefined if only the most similar name can be suggested. */
 export function explainUnknown(method: StartFunction, name: string): string | undefined {
-  const plain = name.toLowerCase().replaceAll(/[-_]/g, "");
+  const plain = plainName(name);
   const optionOf = (each: StartFunction): string | undefined =>
     START_OPTIONS[each].find((option) => option.toLowerCase() === plain);
   if (optionOf(method) !== undefined) return `did you mean '${optionOf(method)}'?`;
@@ -69,6 +72,34 @@ export function explainUnknown(method: StartFunction, name: string): string | un
   const dashed = name.replaceAll(/(?<=[a-z])(?=[A-Z])|_/g, "-");
   const directive = findDirective(name) ?? findDirective(dashed) ?? findDirective(`cluster-${dashed}`);
   return directive && `'${directive}' is a directive and belongs in config`;
+}
+
+/** Throws an ArgumentError if ignoring an option would lose the data, or leave the nodes without a password. */
+export function refuseMisplaced(method: StartFunction, options: Options): void {
+  const config = isObject(options.config) ? options.config : {};
+  const directives = Object.keys(config)
+    .filter((name) => config[name] !== undefined)
+    .map((name) => findDirective(name));
+  const hasLogin =
+    method === "openServer" || options.users !== undefined || directives.includes("requirepass");
+  const refuse = (name: string, advice: string): never => {
+    throw new ArgumentError(`${method} does not accept ${name}: ${advice}`);
+  };
+  if (directives.includes("dir") && options.dir === undefined)
+    refuse(
+      "config.dir",
+      method === "startSentinels" ? "its nodes always use a temporary directory" : "use the option 'dir'",
+    );
+  for (const name of Object.keys(options).filter((each) => (options[each] ?? "") !== "")) {
+    const plain = plainName(name);
+    const meant = /^(data)?dir(ectory)?$/.test(plain)
+      ? "dir"
+      : nearest(plain, method === "openServer" ? ["bucket"] : []);
+    if (meant !== undefined && options[meant] === undefined)
+      refuse(`the option '${name}'`, `did you mean '${meant}'?`);
+    if (PASSWORD.test(plain) && !hasLogin)
+      refuse(`the option '${name}'`, "set config.requirepass or the option 'users'");
+  }
 }
 
 interface GivenOptions {
@@ -94,7 +125,6 @@ function adviceFor(
 ): string | undefined {
   const isOn = /^(yes|true)$/i.test(value);
   if (directive === "port") return value === String(options.port) ? undefined : "use the option 'port'";
-  if (directive === "dir" && method === "startSentinels") return "its nodes always use a temporary directory";
   if (directive === "dir") return value === options.dir ? undefined : "use the option 'dir'";
   if (method === "startServer") return undefined;
   const hasAuth = Object.keys(options.config!).some((name) => findDirective(name) === "masterauth");

@@ -1,4 +1,5 @@
 // Builds the lifecycle layer: starting and stopping the node, and all work whose order spans several layers.
+import { StartError } from "../../io/serving/start-error.ts";
 import type { BaseLayer } from "../base/layer.ts";
 import type { OwnedLock } from "../../io/directory-lock.ts";
 import { lockFolderOf, lockOrRefuse } from "../base/opened-directory.ts";
@@ -136,9 +137,9 @@ export function createLifecycle(
   };
   const lockDirectory = async (): Promise<void> => {
     keepLock(await lockOrRefuse(lockFolderOf(lower.base.directory), lower.base.directory));
-    if (clients.users.default.rules.isPasswordless)
-      log.warn(
-        "This server has no password, although openServer protected its data with one: set requirepass",
+    if (clients.users.default.rules.isPasswordless && !lower.base.config.loaded.has("requirepass"))
+      throw new StartError(
+        `openServer protects the data in ${lower.base.directory} with a password: set requirepass, or set it to "" to admit every local user`,
       );
   };
   const stop = (): void => {

@@ -51,6 +51,11 @@ test.each<[keyof typeof starts, unknown, string]>([
   ["startServer", { config: "redis.conf" }, 'config must be an object, not "redis.conf"'],
   ["startServer", { config: { save: null } }, "config.save must be"],
   ["startServer", { config: { save: [[60, 1]] } }, "config.save must be"],
+  ["startServer", { config: { DIR: dir } }, "config.dir: use the option 'dir'"],
+  ["startSentinels", { config: { dir } }, "a temporary directory"],
+  ["startCluster", { dataDir: dir }, "did you mean 'dir'?"],
+  ["startServer", { password: "x" }, "set config.requirepass"],
+  ["startCluster", { requirepass: "x" }, "set config.requirepass"],
   ["startSentinels", { downAfterMs: 0.5 }, "downAfterMs must be a whole number"],
 ])("%s(%j)", (name, options, message) => expectStartError(call(starts[name], options), message));
 
@@ -66,14 +71,14 @@ test.each<[keyof typeof starts, unknown, string]>([
   ["startCluster", { masters: 1, replica: 1 }, "did you mean 'replicas'?"],
   ["startCluster", { masters: 1, config: { supervised: "auto" } }, "'supervised' has no effect"],
   ["startSentinels", { sentinels: 1, replicas: 0, master: 1 }, "did you mean 'masters'?"],
-  ["startServer", { password: "x" }, "no password unless config.requirepass"],
+  ["startServer", { password: "x", config: { requirepass: "x" } }, "only config.requirepass"],
   ["startServer", { username: "app" }, "the option 'users'"],
   ["startServer", { timeout: 5000 }, "the option 'timeoutMs'"],
   ["startServer", { Port: 1 }, "did you mean 'port'?"],
   ["startServer", { maxmemoryPolicy: "allkeys-lru" }, "'maxmemory-policy' is a directive"],
   ["startServer", { replicas: 1 }, "it belongs to startCluster and startSentinels"],
   ["startServer", { config: { port: 18_501 } }, "config.port: use the option 'port'"],
-  ["startServer", { config: { DIR: dir } }, "config.DIR: use the option 'dir'"],
+  ["startServer", { dir: `${dir}/used`, config: { DIR: dir } }, "config.DIR: use the option 'dir'"],
   [
     "startServer",
     { config: { include: `${dir}/port.conf` } },
@@ -88,7 +93,6 @@ test.each<[keyof typeof starts, unknown, string]>([
   ["startCluster", { ...SMALL, config: { "cluster-enabled": "no" } }, "use startServer or startSentinels"],
   ["startCluster", { ...SMALL, config: { databases: 4 } }, "only database 0"],
   ["startCluster", { ...SMALL, config: { masteruser: "a" }, users: { default: "off" } }, "config.masterauth"],
-  ["startSentinels", { ...SMALL_SET, config: { dir } }, "a temporary directory"],
   ["startSentinels", { ...SMALL_SET, config: { "cluster-enabled": true } }, "use startCluster"],
   ["startSentinels", { ...SMALL_SET, config: { "cluster-node-timeout": 99 } }, "the option 'downAfterMs'"],
 ])("%s(%j) starts with one warning", async (name, options, message) => {

@@ -68,7 +68,7 @@ test("only the owner can connect to the sockets in /tmp, whatever the umask", as
 
 test("the directory of an ordinary server is refused while it runs, and then opens with its data", async () => {
   const options = { dir: tempDir(scope), port: await freePort() };
-  await using server = await startServer({ dir: options.dir });
+  await using server = await startServer({ dir: options.dir, config: { requirepass: "secret" } });
   await server.command("SET", "key", "value");
   expect(await readKey(options)).toContain("in use by a slotmesh server");
   await server.stop();
@@ -90,9 +90,9 @@ test("without flock, slotmesh server and openServer exclude each other and share
   expect((await serve().exited).output).toContain(`in use by openServer in process ${process.pid}`);
   await opened.close();
   expect((await serve("--appendonly", "no").exited).output).toContain("remove 'appendonly no'");
-  const server = serve();
+  expect((await serve().exited).output).toContain("with a password: set requirepass");
+  const server = serve("--requirepass", "");
   await server.waitForOutput("Ready to accept");
-  expect(server.output).toContain("This server has no password");
   expect(await redisCli(["-p", port, "getset", "key", "newer"])).toBe("value\n");
   expect(await readKey(options)).toContain(`in use by a slotmesh server in process ${server.pid}`);
   await server.stop();

@@ -287,10 +287,14 @@ test("under the oldest Deno, a waiting process exits by itself, and so does a wa
   expect((await owner.exited).code).toBe(0);
 });
 
-test("a directory in the build output of Next.js causes a warning", async () => {
-  const opener = new Opener(scope, await newOptions(".next/standalone/data"));
-  await opener.child.waitForOutput("the next build of Next.js deletes");
-  expect(await opener.command("PING")).toBe("PONG");
+test("a directory in the build output of Next.js is refused", async () => {
+  const opening = openServer(await newOptions(".next/standalone/data"));
+  expect(await opening.catch(String)).toContain("the next build of Next.js deletes");
+});
+
+test("a mistyped option 'bucket' is refused, because the data would have no copy", async () => {
+  const options = { ...(await newOptions()), buckets: "s3://shop/app" };
+  expect(await openServer(options).catch(String)).toContain("did you mean 'bucket'?");
 });
 
 test("a directory on a network file system causes a warning", async () => {
