@@ -1,5 +1,5 @@
-// Tells a write that a crash has cut off from a damaged length. Both leave an argument that extends beyond the end of
-// the file, but a damaged length also swallows all later commands, which a truncation would delete.
+// Distinguishes a damaged length from a torn write. Both leave an argument that extends beyond the end of the file,
+// but after a damaged length, that argument contains all later commands, which a truncation would delete.
 import { AofError, AofScanner } from "./aof-scanner.ts";
 
 const [LF, ASTERISK] = [10, 42];

@@ -62,6 +62,11 @@ describe.each([
   });
 });
 
+test("on a cluster, a reset without a hash tag fails instead of missing keys", async () => {
+  const limiter = create(clients.cluster, "fixedWindow", { prefix: "untagged" });
+  expect(await limiter.resetUsedTokens("user").catch(String)).toContain("a script runs on one shard");
+});
+
 describe.each([
   ["a server", "server", "features"],
   ["a cluster, with a hash tag in the prefix", "cluster", "{features}"],
