@@ -99,6 +99,7 @@ describe.skipIf(!hasPeer("valkey"))("Valkey 9.1", () => {
     using silentMaster = Bun.listen({ hostname: "127.0.0.1", port: 0, socket: { data() {} } });
     await expectSameDialogue(pair.servers, { a: 2, b: 2, plain: 2 }, async (group) => {
       for (const name of ["a", "b"]) await send(group, name, "CLIENT CAPA redirect");
+      await send(group, "plain", "CONFIG SET replica-serve-stale-data yes");
       await group.block("b", ["BLPOP", "list", "0"]);
       await group.exchange("a", ["MULTI"], ["GET", "k"]);
       await send(group, "plain", `REPLICAOF 127.0.0.1 ${silentMaster.port}; GET k; SET k v`);

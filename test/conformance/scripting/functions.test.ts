@@ -357,6 +357,7 @@ test("a full sync replaces the libraries only after the running function has end
   await (
     await redisServer.connect()
   ).text("FUNCTION", "LOAD", "REPLACE", library(registerFunction("return 1")));
+  await replica.ok("CONFIG", "SET", "replica-serve-stale-data", "yes");
   await replica.text("FUNCTION", "LOAD", library(endless, "mine"));
   const master = await redisServer.connect();
   const handshakes = async (): Promise<number> =>

@@ -93,7 +93,7 @@ test.skipIf(!hasPeer("redis")).each([
   expect(await loaded.ask("XLEN", "s")).toBe(4);
 });
 
-test("Redis 7.0 loads the entries in a full sync, applies LMOVEM, and is named when it misses an XADD", async () => {
+test("Redis 7.0 loads the entries in a full sync, applies LMOVEM, and makes the master refuse IDMP", async () => {
   const [server, other] = await Promise.all([start("slotmesh"), startRedis(scope, FLAGS)]);
   const master = await server.connect();
   await produce(master, "first");
@@ -102,8 +102,7 @@ test("Redis 7.0 loads the entries in a full sync, applies LMOVEM, and is named w
   await master.must("BLMOVEM", "a", "b", "LEFT", "LEFT", 0, "EXACTLY", 2, "OBO");
   await untilCaughtUp(master, replica);
   expect([await replica.ask("XLEN", "s"), await replica.ask("LRANGE", "b", 0, -1)]).toEqual([2, ["2", "1"]]);
-  await produce(master, "second");
-  await eventually(() => server.child.output.includes("only Redis 8.6 and later can apply it"));
+  expect(await master.ask("XADD", "s", "IDMP", "p", "second", "*", "f", "v")).toStartWith("-NOREPLICAS");
 });
 
 test("a retry after a backup and a restore", async () => {

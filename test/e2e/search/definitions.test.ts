@@ -115,6 +115,7 @@ test("a replica follows RediSearch, and stops with its data at a definition that
     link = socket;
     socket.write(Buffer.concat([Buffer.from(`+FULLRESYNC ${"a".repeat(40)} 0\r\n$${rdb.length}\r\n`), rdb]));
   });
+  await replica.ok("CONFIG", "SET", "replica-serve-stale-data", "yes");
   await replica.ok("REPLICAOF", "127.0.0.1", fake.port);
   await untilLinked(replica);
   const untilField = (name: string, text: string): Promise<unknown> =>

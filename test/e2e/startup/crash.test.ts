@@ -88,7 +88,7 @@ describe("a server", () => {
 
   test("does not overwrite its RDB file in a crash, and releases its lock and pidfile", async () => {
     const dir = tempDir(scope);
-    const flags = { save: "3600 1", pidfile: `${dir}/pid` };
+    const flags = { appendonly: "no", save: "3600 1", pidfile: `${dir}/pid` };
     const first = await startSlotmesh(scope, flags, { dir });
     const client = await first.connect();
     await client.ok("SET", "k", "saved");

@@ -163,6 +163,7 @@ scenario("a replica keeps its data and backs off if its master has more than fit
   await master.must("DEBUG", "POPULATE", 200, "key", 100_000);
   const [empty, used] = [await startStandalone(sim, 2, SMALL), await startStandalone(sim, 3, SMALL)];
   await used.must("SET", "old", "value");
+  await used.must("CONFIG", "SET", "replica-serve-stale-data", "yes");
   for (const replica of [empty, used]) {
     await replica.must("REPLICAOF", master.host, PORT);
     await untilLogged(sim, replica, "the limit is memory-ceiling");

@@ -100,7 +100,7 @@ describe("a replica", () => {
       [["CONFIG", "SET", "repl-diskless-sync-delay", 0]],
     );
     await sim.sleep(1500);
-    expect(await replica.call("GET", "n")).toBeNull();
+    expect(await replica.call("GET", "n")).toStartWith("-MASTERDOWN");
     await script.finish();
     await untilCaughtUp(sim, replica, master);
     expect(await replica.call("GET", "n")).toBe("2");
