@@ -21,6 +21,11 @@ const MAX_WAITING_REQUESTS = 128;
  * parse such input for as long as it arrives, and serve no other client. From half as many, a response announces the close.
  */
 const MAX_ANONYMOUS_EVENTS = 256;
+/**
+ * Limit on the requests that a client without a token sends ahead. Deno reads from hundreds of connections in one
+ * event-loop iteration, and keeps all that it has parsed until the iteration ends.
+ */
+const MAX_ANONYMOUS_WAITING_BYTES = 16_384;
 const SMALL_PIECE_BYTES = 1024;
 /** Memory of a request and its response, beyond their text. */
 const EXCHANGE_BYTES = 1024;
@@ -30,6 +35,8 @@ export interface RequestHandler {
   readonly isAnonymous: boolean;
   /** Checks the token without logging in, because the request may still have to wait. */
   hasValidToken(request: IncomingMessage): boolean;
+  /** Called for each request that has no valid token, while the client is anonymous. */
+  onTokenlessRequest(): void;
   /** Resolves to undefined if the response is a stream. Rejects with an HttpError to refuse the request. */
   onRequest(request: IncomingMessage): Promise<Response | undefined>;
   onClosed(): void;
@@ -79,10 +86,7 @@ export class HttpConnection implements BudgetClient {
 
   #chargeWaitingRequests(): void {
     const charged = this.handler.isAnonymous && !this.isClosed ? this.#exchanges : [];
-    chargeLoginBudget(
-      this,
-      charged.reduce((sum, { request }) => sum + sizeOf(request), 0),
-    );
+    chargeLoginBudget(this, totalSizeOf(charged));
   }
 
   #countIfAnonymous(): void {
@@ -96,7 +100,9 @@ export class HttpConnection implements BudgetClient {
 
   receive(exchange: Exchange): void {
     if (this.handler.isAnonymous && !this.handler.hasValidToken(exchange.request)) {
+      this.handler.onTokenlessRequest();
       this.#countIfAnonymous();
+      if (totalSizeOf(this.#exchanges) > MAX_ANONYMOUS_WAITING_BYTES) this.close();
       filterBody(exchange.request, this.#acceptsPiece);
     }
     if (this.isClosed) return;
@@ -203,5 +209,8 @@ export class HttpConnection implements BudgetClient {
 
 const sizeOf = ({ url = "", rawHeaders }: IncomingMessage): number =>
   rawHeaders.reduce((sum, { length }) => sum + length, EXCHANGE_BYTES + url.length);
+
+const totalSizeOf = (exchanges: readonly Exchange[]): number =>
+  exchanges.reduce((sum, { request }) => sum + sizeOf(request), 0);
 
 const timedOut = (): HttpError => new HttpError(408, "ERR the body of the request did not arrive in time");

@@ -131,6 +131,7 @@ function createContext(backend: Backend, limits: Limits, origins: readonly strin
     origins,
     sessions: new Map(),
     anonymous: new Set(),
+    tokenless: new Set(),
     blocked: new Set(),
     streams: new Map(),
     syncToken: 0,

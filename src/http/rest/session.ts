@@ -27,6 +27,9 @@ const MAX_SHARED_BYTES = 524_288;
 const FRAMING_BYTES = 6;
 
 /** The state that the sessions of a server share. */
+/** The runtime buffers the input of each connection, such as a refused body, which no limit on requests can see. */
+const MAX_TOKENLESS_SESSIONS = 64;
+
 export interface SessionContext {
   readonly backend: Backend;
   readonly tokens: Tokens;
@@ -36,6 +39,8 @@ export interface SessionContext {
   readonly sessions: Map<Socket, Session>;
   /** The sessions that have not presented a valid token yet, oldest first. */
   readonly anonymous: Set<Session>;
+  /** The anonymous sessions that have sent a request without a valid token, oldest first. */
+  readonly tokenless: Set<Session>;
   readonly blocked: Set<Session>;
   readonly streams: Map<Session, EventStream>;
   syncToken: number;
@@ -66,11 +71,19 @@ export class Session implements RequestHandler {
   }
 
   onClosed(): void {
-    const { sessions, anonymous, streams } = this.context;
+    const { sessions, anonymous, tokenless, streams } = this.context;
     sessions.delete(this.socket);
     anonymous.delete(this);
+    tokenless.delete(this);
     streams.get(this)?.close();
     this.#client?.close();
+  }
+
+  onTokenlessRequest(): void {
+    const { tokenless } = this.context;
+    if (this.http.isClosed || tokenless.add(this).size <= MAX_TOKENLESS_SESSIONS) return;
+    const [oldest] = tokenless;
+    oldest!.http.close();
   }
 
   hasValidToken(request: IncomingMessage): boolean {
@@ -82,13 +95,14 @@ export class Session implements RequestHandler {
   }
 
   #authenticate(token: string): Login {
-    const { tokens, sessions, anonymous, limits } = this.context;
+    const { tokens, sessions, anonymous, tokenless, limits } = this.context;
     if (this.#login?.hasToken(token) === true) return this.#login;
     const login = tokens.find(token);
     if (login === undefined) throw new HttpError(401, "WRONGPASS invalid or missing auth token");
     if (anonymous.has(this) && sessions.size - anonymous.size >= limits.maxConnections)
       throw new HttpError(503, `ERR too many connections: the limit is ${limits.maxConnections}`);
     anonymous.delete(this);
+    tokenless.delete(this);
     return (this.#login = login);
   }
 
