@@ -4,6 +4,7 @@ import type { AclEnvironment } from "../acl/catalog.ts";
 import type { UserDefinitions, Users } from "../acl/users.ts";
 import { BUS_OFFSET } from "../cluster/options.ts";
 import type { Configuration, ConfigPairs, ConfigSetError } from "../commands/administration.ts";
+import { memoryShareBytes } from "../io/resources.ts";
 import { Glob } from "../resp/glob.ts";
 import { withClusterModeHint } from "../commands/cluster-mode.ts";
 import { bytesOf, fromUnicode, toUnicode } from "../resp/byte-text.ts";
@@ -94,14 +95,15 @@ const SENTINEL_PORT = 26_379;
 
 const NAMES = Object.keys(DIRECTIVES) as Name[];
 const directiveOf = (name: Name): Directive => DIRECTIVES[name];
-const DEFAULTS: ReadonlyMap<Name, Setting> = new Map(
-  NAMES.map((name) => [name, directiveOf(name).kind.parse(directiveOf(name).initial)]),
-);
+const defaults = new Map<Name, Setting>();
 
 function defaultOf(name: Name): Setting {
-  const setting = DEFAULTS.get(name);
-  if (setting === undefined) throw new Error(`no setting for ${name}`);
-  return setting;
+  return defaults.getOrInsertComputed(name, parseDefault);
+}
+
+function parseDefault(name: Name): Setting {
+  const { kind, initial, memoryDivisor } = directiveOf(name);
+  return kind.parse(memoryDivisor === undefined ? initial : [String(memoryShareBytes(memoryDivisor))]);
 }
 
 /** Splits a single argument that contains all the words of a directive, quotes included. */

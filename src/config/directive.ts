@@ -5,6 +5,8 @@ export interface Directive<V = unknown> {
   readonly kind: Kind<V>;
   /** The default, as the words of a configuration line. */
   readonly initial: readonly string[];
+  /** Replaces `initial` with the memory that the process may use, divided by this number. */
+  readonly memoryDivisor?: number;
   readonly alias?: string;
   /** `protected`: can change at run time only if `enable-protected-configs` allows it. */
   readonly change: "runtime" | "start" | "protected";

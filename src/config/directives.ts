@@ -136,7 +136,7 @@ const network = {
     outputLimits,
     "normal 0 0 0 replica 268435456 67108864 60 pubsub 33554432 8388608 60".split(" "),
   ),
-  "maxmemory-clients": row(memory({ percent: true }), "0"),
+  "maxmemory-clients": row(memory({ percent: true }), "0", { memoryDivisor: 4 }),
 };
 
 const general = {
@@ -284,8 +284,8 @@ const monitoring = {
   "tracking-table-max-keys": count(1000000, 0, LONG_MAX),
   /** slotmesh only: the limit per Lua interpreter. Scripts and functions have one interpreter each. */
   "lua-memory-limit": row(memory({ min: 4194304 }), "256mb"),
-  "lua-load-limit": row(memory({}), "0"),
-  "lua-write-limit": row(memory({}), "0"),
+  "lua-load-limit": row(memory({}), "0", { memoryDivisor: 32 }),
+  "lua-write-limit": row(memory({}), "0", { memoryDivisor: 8 }),
   "refuse-partial": yes(),
   "busy-reply-threshold": count(5000, 0, LONG_MAX, { alias: "lua-time-limit" }),
   "acl-pubsub-default": row(choice("allchannels", "resetchannels"), "resetchannels"),
@@ -372,7 +372,7 @@ const cluster = {
   "cluster-slot-stats-enabled": row(slotCounts, "no"),
   /** From Valkey 9. valkey-cli reads it before it migrates keys; a cluster has one database. */
   "cluster-databases": row(databaseCount(1), "1", { ...IGNORED_START, hidden: "row" }),
-  "cluster-link-sendbuf-limit": row(memory({ max: 2n ** 64n - 1n }), "0"),
+  "cluster-link-sendbuf-limit": row(memory({ max: 2n ** 64n - 1n }), "0", { memoryDivisor: 8 }),
   /** From Valkey 9. */
   "cluster-slot-migration-log-max-len": count(1000, 0, LONG_MAX),
 };

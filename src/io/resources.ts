@@ -1,20 +1,38 @@
 // The cores and the memory that this process may use, within the limits of its container or service (cgroup).
+import { readFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
-import { problemOf, readText } from "./disk.ts";
 import { machineBytes } from "./process.ts";
+import { isPermitted } from "./runtime.ts";
 
 const CGROUP_ROOT = "/sys/fs/cgroup";
+/** A node stores at most 4 GiB, so a larger machine is meant for several processes. */
+const MAX_PROCESS_BYTES = 2 ** 33;
 
 export function usableResources(): { readonly cores: number; readonly memoryBytes: number } {
-  const limits = cgroupLimits((path) => {
-    let text = "";
-    if (process.platform === "linux") problemOf(() => (text = readText(path)));
-    return text;
-  });
-  return {
-    cores: Math.min(availableParallelism(), Math.ceil(limits.cores)),
-    memoryBytes: Math.min(machineBytes(), limits.memoryBytes),
-  };
+  const { cores } = cgroupLimits(readSystemFile);
+  return { cores: Math.min(availableParallelism(), Math.ceil(cores)), memoryBytes: usableMemoryBytes() };
+}
+
+/** Returns a default for a limit on buffers: that part of the memory which one process is expected to use. */
+export const memoryShareBytes = (divisor: number): number =>
+  Math.floor(Math.min(usableMemoryBytes(), MAX_PROCESS_BYTES) / divisor);
+
+let usableBytes: number | undefined;
+
+/** Returns Infinity if a sandbox hides the memory's size. */
+function usableMemoryBytes(): number {
+  return (usableBytes ??= isPermitted({ name: "sys" })
+    ? Math.min(machineBytes(), cgroupLimits(readSystemFile).memoryBytes)
+    : Infinity);
+}
+
+/** Returns an empty string for a file that is missing or forbidden. The simulator's disk has no part in it. */
+function readSystemFile(path: string): string {
+  try {
+    return process.platform === "linux" && isPermitted({ name: "read", path }) ? readFileSync(path, "utf8") : "";
+  } catch {
+    return "";
+  }
 }
 
 /**

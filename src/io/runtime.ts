@@ -63,7 +63,7 @@ export const unmockedBuiltin = <Name extends keyof Modules>(name: Name): Modules
 
 type Permission =
   | { readonly name: "env"; readonly variable: string }
-  | { readonly name: "ffi" }
+  | { readonly name: "ffi" | "sys" }
   | { readonly name: "net"; readonly host: string }
   | { readonly name: "read" | "write"; readonly path: string }
   | { readonly name: "run"; readonly command: string };

@@ -1,9 +1,11 @@
 // The fields of one pool, as a configuration file names them: their defaults and types.
 import { parseMemory } from "../../config/kinds.ts";
 import { absolute, directoryOf } from "../../io/disk.ts";
+import { memoryShareBytes } from "../../io/resources.ts";
 import { TLS_DEFAULTS, type TlsSettingName } from "./tls-names.ts";
 
 const MIN_OUTPUT_LIMIT_BYTES = 1_048_576;
+const MEMORY_DIVISOR = 4;
 
 export const DEFAULTS = {
   listen: "",
@@ -19,7 +21,7 @@ export const DEFAULTS = {
   timeout: 0,
   preconnect: false,
   client_connections: 0,
-  client_input_limit: "2gb",
+  client_input_limit: "2gb", // like the next one, at most a share of the memory
   client_output_limit: "512mb",
   server_connections: 1,
   auto_eject_hosts: false,
@@ -88,6 +90,7 @@ export class PoolFields {
 
   memory(name: Name): number {
     const bytes = Number(parseMemory(String(this.#value(name))));
+    if (!this.has(name)) return Math.min(bytes, memoryShareBytes(MEMORY_DIVISOR));
     if (bytes >= MIN_OUTPUT_LIMIT_BYTES && Number.isSafeInteger(bytes)) return bytes;
     return this.refuse(
       name,

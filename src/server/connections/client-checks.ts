@@ -41,7 +41,8 @@ export class ClientChecks {
   run(nowMs: number): void {
     this.#continueSweep(nowMs);
     this.#ranAtMs = nowMs;
-    this.clients.eviction.evictIfNeeded(this.clients.all());
+    const { eviction } = this.clients;
+    if (this.#sweep === undefined || eviction.isScanDue) eviction.evictIfNeeded();
     this.clients.resetReplyPeaksIfDue(nowMs);
   }
 

@@ -5,13 +5,20 @@ import type { Stats } from "../base/stats.ts";
 import type { ClientConnection } from "./client.ts";
 
 const MIN_LIMIT_BYTES = 131_072;
+/** The most that a socket's buffer takes, with a wide margin. */
+const SMALL_LIMIT_BYTES = 32 << 20;
+/** Traffic of this share of the limit makes a scan of all clients due. */
+const SCAN_SHARE = 1 / 8;
+const MIN_SCAN_TRAFFIC_BYTES = 4 << 20;
 
 export class ClientEviction {
   #limitBytes = Infinity;
+  #scannedAtTrafficBytes = 0;
 
   constructor(
     config: Config,
     private readonly stats: Stats,
+    private readonly clients: () => Iterable<ClientConnection>,
   ) {
     const updateLimit = (): void => {
       const limit = config.number("maxmemory-clients");
@@ -22,18 +29,36 @@ export class ClientEviction {
     config.watch("maxmemory", updateLimit);
   }
 
-  get isEnabled(): boolean {
-    return this.#limitBytes !== Infinity;
+  /** True if output that the socket would take at once can matter to the limit. */
+  get hasSmallLimit(): boolean {
+    return this.#limitBytes < SMALL_LIMIT_BYTES;
   }
 
-  /** One pipeline could exhaust the memory before the cron runs. */
+  /** True if the traffic since the last scan may have added much to the clients' memory. */
+  get isScanDue(): boolean {
+    const trafficBytes = Math.abs(this.#trafficBytes - this.#scannedAtTrafficBytes); // RESETSTAT lowers the total
+    return trafficBytes > Math.max(this.#limitBytes * SCAN_SHARE, MIN_SCAN_TRAFFIC_BYTES);
+  }
+
+  get #trafficBytes(): number {
+    return this.stats.totals.inputBytes + this.stats.totals.outputBytes;
+  }
+
+  /** Pipelines could exhaust the memory before the cron runs. */
   checkOutput(client: ClientConnection): void {
-    if (client.outputBytes > this.#limitBytes) this.evictIfNeeded([client]);
+    if (this.isScanDue) this.evictIfNeeded();
+    else if (client.outputBytes > this.#limitBytes) this.#evictAmong([client]);
   }
 
-  /** Called by the cron. */
-  evictIfNeeded(clients: Iterable<ClientConnection>): void {
-    if (!this.isEnabled) return;
+  evictIfNeeded(): void {
+    if (this.#limitBytes === Infinity) return;
+    this.#scannedAtTrafficBytes = this.#trafficBytes;
+    let total = 0;
+    for (const client of this.clients()) if (client.isMemoryCounted) total += client.memoryBytes;
+    if (total > this.#limitBytes) this.#evictAmong(this.clients());
+  }
+
+  #evictAmong(clients: Iterable<ClientConnection>): void {
     const counted = [...clients]
       .filter(({ isMemoryCounted }) => isMemoryCounted)
       .map((client) => ({ client, bytes: client.memoryBytes }));

@@ -75,7 +75,7 @@ export class Clients implements ClientHost {
     this.requests = parts.requests;
     this.users = parts.users;
     this.outputLimits = new OutputLimits(config, parts.stats);
-    this.eviction = new ClientEviction(config, parts.stats);
+    this.eviction = new ClientEviction(config, parts.stats, () => this.all());
     this.checks = new ClientChecks(this, config);
     const applyLimits = (): void => {
       for (const client of this.#all.values()) if (!client.isMaster) this.#applyLimits(client);
@@ -168,7 +168,7 @@ export class Clients implements ClientHost {
   }
 
   limitsOutput(client: ClientConnection): boolean {
-    return this.outputLimits.appliesTo(client) || this.eviction.isEnabled;
+    return this.outputLimits.appliesTo(client) || this.eviction.hasSmallLimit;
   }
 
   beforeRepliesSent(client: ClientConnection, byteCount: number): void {

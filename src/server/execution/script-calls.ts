@@ -80,8 +80,6 @@ export class ScriptCalls {
   abortError: string | undefined;
   readonly #partialCalls: PartialCalls;
   readonly #direct: DirectCalls;
-  /** The script may call commands directly. */
-  #allowsDirect = false;
   #client: ClientConnection | undefined;
   #permissions!: ScriptPermissions;
   /** Memory usage exceeded `maxmemory` when the script began. */
@@ -128,8 +126,7 @@ export class ScriptCalls {
     this.#partialCalls.begin(client, keysAt, keyCount);
   }
 
-  /** @param allowsDirect false if the caller must see each call */
-  begin(client: ClientConnection, allowsDirect: boolean): void {
+  begin(client: ClientConnection): void {
     const { requests } = this.parts;
     const { u32 } = requests.memory;
     this.#savedRequest.save();
@@ -141,7 +138,6 @@ export class ScriptCalls {
     this.#earlierRouter = undefined;
     this.#wasAsking = client.asking;
     client.scriptTimeUs = undefined;
-    this.#allowsDirect = allowsDirect;
     this.#enter(client, client.database);
     this.#openDirect(client);
   }
@@ -169,7 +165,7 @@ export class ScriptCalls {
   }
 
   #openDirect(client: ClientConnection): void {
-    if (!this.#allowsDirect || this.abortError !== undefined || this.#earlierRouter !== undefined) return;
+    if (this.abortError !== undefined || this.#earlierRouter !== undefined) return;
     // These gates select the commands that `#refusal` examines.
     const writes = this.#permissions.isReadOnly ? NEEDS_WRITES_UNPAUSED : 0;
     this.#direct.open(client, this.#slot, writes | (this.#lacksMemory ? NEEDS_MEMORY : 0));

@@ -23,6 +23,7 @@ test("DEBUG replies as Redis does, apart from allocation sizes", async () => {
       ["DROP-CLUSTER-PACKET-FILTER", "-1"], ["CLIENT-EVICTION"], ["STRINGMATCH-TEST", "x"],
     ]; // prettier-ignore
     const texts = [];
+    await client.ok("CONFIG", "SET", "maxmemory-clients", "0"); // the defaults differ
     for (const request of requests) texts.push(String(await client.ask("DEBUG", ...request)));
     await client.ok("CONFIG", "SET", "maxmemory-clients", "100mb");
     const buckets = String(await client.ask("DEBUG", "CLIENT-EVICTION"))

@@ -19,7 +19,7 @@ const DIRECTIVES = [
   "slave-priority", "replica-announced", "replica-announce-ip", "replica-announce-port", "slave-announce-ip",
   "cluster-node-timeout", "cluster-migration-barrier", "cluster-require-full-coverage",
   "cluster-announce-hostname", "cluster-announce-port", "cluster-preferred-endpoint-type", "masterauth",
-  "cluster-allow-reads-when-down", "cluster-replica-validity-factor", "cluster-link-sendbuf-limit",
+  "cluster-allow-reads-when-down", "cluster-replica-validity-factor",
   "client-output-buffer-limit", "client-query-buffer-limit", "proto-max-bulk-len", "maxclients", "protected-mode",
 ] as const; // prettier-ignore
 

@@ -13,7 +13,7 @@ import { ConfiguredNode } from "./configured-node.ts";
 
 const scope = fileScope();
 const STEPS = 40;
-const DIRECTIVES = ["timeout", "maxmemory-clients", "requirepass"];
+const DIRECTIVES = ["timeout", "min-replicas-to-write", "requirepass"];
 const USERS = ["ann", "bob"];
 const NAMES = [...DIRECTIVES, ...USERS];
 /** A user's value is its password. 0 stands for no line: the default, no password or no user. */
@@ -40,7 +40,7 @@ const readLines = (path: string): string[] =>
   fileLines(readFileSync(path, "latin1")).map((line) => line.trim());
 
 function valueOf({ config, users }: ConfiguredNode, name: string): number {
-  if (name === "timeout" || name === "maxmemory-clients") return Number(config.text(name));
+  if (name === "timeout" || name === "min-replicas-to-write") return Number(config.text(name));
   const user = users.get(name === "requirepass" ? "default" : name);
   return VALUES.find((value) => user?.rules.hasPassword(String(value))) ?? 0;
 }

@@ -35,7 +35,7 @@ const LEVELS: readonly LogLevel[] = ["debug", "verbose", "notice", "warning"];
 /** Index of the first key in EVAL and FCALL. */
 const KEYS_AT = 3;
 
-const OVER_WRITE_LIMIT = { error: "ERR Script aborted: its writes exceed lua-write-limit" };
+const OVER_WRITE_LIMIT = { error: "ERR Script aborted: its writes exceed lua-write-limit. Its earlier writes stay" };
 const OVER_LOAD_LIMIT = new ReplyError("OOM the loaded Lua code would exceed lua-load-limit");
 
 /** The interpreter for scripts, or the one for functions. */
@@ -220,7 +220,7 @@ export class NodeScripting implements Scripting, ScriptHost {
       client.scriptKeys = declaredKeys(args, keyCount);
     this.#marksError = client.boundDatabase !== 0 && !client.isExecuting;
     const isLimited = this.#writeLimitBytes > 0 && !client.isMaster;
-    calls.begin(client, !isLimited);
+    calls.begin(client);
     changes.deferUnit();
     this.#maxWrittenBytes = isLimited ? this.#writtenBytes + this.#writeLimitBytes : 0;
     this.parts.longScripts.begin(client, kind, calls);
@@ -317,8 +317,15 @@ export class NodeScripting implements Scripting, ScriptHost {
     return this.calls.client !== undefined;
   }
 
+  /** Direct calls need no check of `lua-write-limit`, because a call comes here whenever their journal is full. */
   call(): string | undefined {
-    if (this.#maxWrittenBytes === 0 || this.#writtenBytes <= this.#maxWrittenBytes) return this.calls.call();
+    const { calls } = this;
+    if (this.#maxWrittenBytes === 0 || this.#writtenBytes <= this.#maxWrittenBytes) return calls.call();
+    // A call that the engine has already run must be logged. The next call then fails.
+    const { isCallUnfinished } = calls;
+    if (isCallUnfinished) calls.call();
+    calls.closeDirect();
+    if (isCallUnfinished) return undefined;
     this.#isOverWriteLimit = true;
     this.parts.stats.recordErrorReply(OVER_WRITE_LIMIT.error);
     return OVER_WRITE_LIMIT.error;

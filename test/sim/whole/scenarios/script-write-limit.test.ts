@@ -3,6 +3,8 @@ import { expect } from "bun:test";
 import { attachReplica, luaSpin, scenario, startStandalone, untilCaughtUp } from "../steps.ts";
 
 const LOOP = "while true do redis.call('incr', 'n') end";
+/** The limit is checked before the journal of direct calls is read, so it can lag by two journals. */
+const DIRECT_CALLS = 129;
 
 scenario("an endless script fails at the limit, and its writes reach the replica", async (sim) => {
   const master = await startStandalone(sim, 1, { "lua-write-limit": "20kb", "busy-reply-threshold": 20 });
@@ -17,7 +19,7 @@ scenario("an endless script fails at the limit, and its writes reach the replica
     await master.must("DEL", "n");
     expect(String(await client.pipeline(requests))).toContain("exceed lua-write-limit");
     const count = await master.call("GET", "n");
-    expect(Number(count)).toBeWithin(900, 1000); // a record has 21 bytes
+    expect(Number(count)).toBeWithin(900, 1000 + 2 * DIRECT_CALLS); // a record has 21 bytes
     await untilCaughtUp(sim, replica, master);
     expect(await replica.call("GET", "n")).toBe(count);
     expect(await master.call("EVAL", "for _ = 1, 900 do redis.call('incr', 'n') end return 1", 0)).toBe(1);

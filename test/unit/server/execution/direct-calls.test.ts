@@ -214,10 +214,18 @@ test("a key that matches only a pattern beyond the engine's room goes through th
 test.each<[string, Setting]>([
   ["a monitor", { others: [[["MONITOR"]]] }],
   ["a low slow log threshold", { directives: { "slowlog-log-slower-than": "0" } }],
-  ["lua-write-limit", { directives: { "lua-write-limit": "100" } }],
   ["client tracking", { setUp: [["CLIENT", "TRACKING", "ON"]] }],
 ])("every call goes through the host with %s", (_, setting) => {
   expect(compare([repeated("'INCR', KEYS[1]")], setting)).toBe(0);
+});
+
+test("lua-write-limit allows direct calls, and logs a call that the engine has run but not completed", () => {
+  const directives = { "lua-write-limit": "10kb", "notify-keyspace-events": "KA" };
+  expect(compare([repeated("'INCR', KEYS[1]")], { directives })).toBe(9);
+  const requests = [["EVAL", "while true do redis.call('INCR', 'k') end", 0], ["GET", "k"]];
+  const { replies, log } = runOnNewNode(requests, { directives, others: [[["PSUBSCRIBE", "*"]]] }).outcome;
+  expect(replies[0]).toContain("exceed lua-write-limit");
+  expect(replies[1]).toEndWith(`\n${log.match(/INCR/g)!.length}\r\n`);
 });
 
 test("a function calls the engine directly, but a library that is being loaded cannot", () => {
