@@ -29,7 +29,9 @@ function usableMemoryBytes(): number {
 /** Returns an empty string for a file that is missing or forbidden. The simulator's disk has no part in it. */
 function readSystemFile(path: string): string {
   try {
-    return process.platform === "linux" && isPermitted({ name: "read", path }) ? readFileSync(path, "utf8") : "";
+    return process.platform === "linux" && isPermitted({ name: "read", path })
+      ? readFileSync(path, "utf8")
+      : "";
   } catch {
     return "";
   }

@@ -14,12 +14,16 @@ const code = (text: string): string => (text === "" ? "" : "`" + text + "`");
 
 const HEAD = ["directive", "default", "at run time", "description"];
 
-function cellsOf(name: Name, { initial, memoryDivisor, alias = "", change, supported, watched }: Directive): string[] {
+function cellsOf(
+  name: Name,
+  { initial, memoryDivisor, alias = "", change, supported, watched }: Directive,
+): string[] {
   const spellings = [name, alias].filter((text) => text !== "").map(code);
   const effect =
     supported === true ? "" : supported === "ignored" ? "**No effect**: " : "**Only the default**: ";
   const atRunTime = supported === false ? "" : RUN_TIME[watched && change === "runtime" ? "start" : change];
-  const shown = memoryDivisor === undefined ? code(initial.join(" ")) : `1/${memoryDivisor} of the [memory](limits.md)`;
+  const shown =
+    memoryDivisor === undefined ? code(initial.join(" ")) : `1/${memoryDivisor} of the [memory](limits.md)`;
   return [spellings.join(", "), shown, atRunTime, effect + DESCRIPTIONS[name]];
 }
 

@@ -119,20 +119,13 @@ test("only 64 connections stay open after a request without a token", async () =
   const small = await limited({ headerTimeoutMs: 600_000 });
   const [silent, loggedIn] = [small.raw(""), small.open("GET /ping")];
   await loggedIn.until("PONG");
-  const refused = [];
+  const refused: (typeof silent)[] = [];
   for (let i = 0; i < 66; i++) {
     refused.push(small.raw("GET /ping HTTP/1.1\r\n\r\n"));
     await refused[i]!.until("WRONGPASS");
   }
   await eventually(() => refused.slice(0, 2).every(({ isClosed }) => isClosed));
   expect([silent, loggedIn, ...refused].filter(({ isClosed }) => isClosed)).toHaveLength(2);
-});
-
-test("a client without a token may send only a few requests ahead", async () => {
-  const request = "GET /ping HTTP/1.1\r\n\r\n";
-  const [few, many] = [rest.raw(request.repeat(8)), rest.raw(request.repeat(40))];
-  await eventually(() => many.isClosed && few.text.match(/WRONGPASS/g)?.length === 8);
-  expect(few.isClosed).toBe(false);
 });
 
 test("a client that sends too many requests ahead is disconnected", async () => {

@@ -35,7 +35,9 @@ const LEVELS: readonly LogLevel[] = ["debug", "verbose", "notice", "warning"];
 /** Index of the first key in EVAL and FCALL. */
 const KEYS_AT = 3;
 
-const OVER_WRITE_LIMIT = { error: "ERR Script aborted: its writes exceed lua-write-limit. Its earlier writes stay" };
+const OVER_WRITE_LIMIT = {
+  error: "ERR Script aborted: its writes exceed lua-write-limit. Its earlier writes stay",
+};
 const OVER_LOAD_LIMIT = new ReplyError("OOM the loaded Lua code would exceed lua-load-limit");
 
 /** The interpreter for scripts, or the one for functions. */

@@ -222,7 +222,10 @@ test.each<[string, Setting]>([
 test("lua-write-limit allows direct calls, and logs a call that the engine has run but not completed", () => {
   const directives = { "lua-write-limit": "10kb", "notify-keyspace-events": "KA" };
   expect(compare([repeated("'INCR', KEYS[1]")], { directives })).toBe(9);
-  const requests = [["EVAL", "while true do redis.call('INCR', 'k') end", 0], ["GET", "k"]];
+  const requests = [
+    ["EVAL", "while true do redis.call('INCR', 'k') end", 0],
+    ["GET", "k"],
+  ];
   const { replies, log } = runOnNewNode(requests, { directives, others: [[["PSUBSCRIBE", "*"]]] }).outcome;
   expect(replies[0]).toContain("exceed lua-write-limit");
   expect(replies[1]).toEndWith(`\n${log.match(/INCR/g)!.length}\r\n`);
