@@ -4,6 +4,8 @@ import { readInfo } from "../client/info.ts";
 import { type ModuleType, MODULE_TYPES, modulesText, typesText } from "../rdb/module-types.ts";
 import { TYPES_IN_USE_FIELD } from "../replication/rdb-support.ts";
 import type { CommandLink } from "../client/command-link.ts";
+import { fieldOf, isError, itemsOf } from "../client/replies.ts";
+import type { RawReply } from "../resp/reply-reader.ts";
 import type { LiveNode } from "./live-cluster.ts";
 
 /** Returns the types of which a server has values. Only slotmesh reports them, in INFO replication. */
@@ -35,6 +37,12 @@ export async function missingTypes(
     types.map(({ probe }) => server.ask(probe).then(() => false, isUnknown)),
   );
   return types.filter((_, i) => isMissing[i]);
+}
+
+/** Returns false if a reply to TS.INFO shows that the key is neither the source nor the destination of a compaction rule. */
+export function mayHaveRules(info: RawReply): boolean {
+  if (isError(info)) return !info.message.includes("does not exist");
+  return itemsOf(fieldOf(info, "rules")).length > 0 || fieldOf(info, "sourceKey") !== null;
 }
 
 /** Rejects with an OperatorError if promoting the replica would lose keys whose type it lacks. */

@@ -256,10 +256,10 @@ export class Cluster {
   /** Copies the function libraries of the first running master to a new master. */
   async #copyFunctionsTo(to: Member): Promise<void> {
     const from = this.members.find(({ node, handle }) => node.isRunning && handle.role === "master")!;
-    const clientOf = ({ node }: Member) => ({ ask: (...request: readonly Part[]) => ask(node, ...request) });
-    await copyFunctions(clientOf(from), clientOf(to), (reason) => {
-      throw new Error(reason);
-    });
+    const open = ({ node }: Member): Promise<CommandLink> => CommandLink.open(node.target, READY_TIMEOUT_MS);
+    await withLink(open(from), (source) =>
+      withLink(open(to), (target) => copyFunctions(source, target)),
+    ).catch((error: unknown) => Promise.reject(causeOf(error)));
   }
 
   get #nodes(): readonly EmbeddedNode[] {

@@ -102,7 +102,7 @@ export async function addNode(cluster: LiveCluster, options: Options, ui: Operat
   if (!(await ui.confirm(plan.join("\n"), question))) return;
   await prepare();
   if (isNew) {
-    await copyFunctions(cluster.entry, node, (why) => ui.printLine(why));
+    await copyFunctions(cluster.entry, node);
     await meet(cluster, before, node, ui);
   }
   await moves.run();

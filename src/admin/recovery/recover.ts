@@ -82,7 +82,7 @@ export async function recover(
     await claimSlots(cluster, current);
     await removeLostNodes(cluster, current);
     await markReplicas(cluster, current); // some have got a new master
-    await shareFunctions(cluster, current, ui);
+    await shareFunctions(cluster, current);
     await fill?.run();
     await serveSlots(cluster, current);
   } catch (error) {
@@ -125,17 +125,13 @@ async function claimSlots(cluster: LiveCluster, plan: RecoveryPlan): Promise<voi
 }
 
 /** Follows the claims, because a restarted node may refuse writes until it reaches half of the masters. */
-async function shareFunctions(
-  cluster: LiveCluster,
-  { masters }: RecoveryPlan,
-  ui: OperatorUi,
-): Promise<void> {
+async function shareFunctions(cluster: LiveCluster, { masters }: RecoveryPlan): Promise<void> {
   const donor = masters.find(({ kept }) => kept.length > 0)?.node.myself.id;
   if (donor === undefined) return;
   for (const { node } of masters.filter(({ kept }) => kept.length === 0)) {
     const link = cluster.node(node.myself.id);
     await link.ask("CLUSTER", "RECOVER", "FILL");
-    await copyFunctions(cluster.node(donor), link, (text) => ui.printLine(text), "keep");
+    await copyFunctions(cluster.node(donor), link, "keep");
   }
 }
 

@@ -2,9 +2,11 @@
 // (transfer/). The command can be interrupted at any time. An atomic batch finishes by itself, a key-by-key batch
 // is finished before the command ends, and the next run plans from the resulting state.
 import { NodeReplyError, OperatorError } from "../../client/errors.ts";
+import { readOptionalInfo } from "../../client/info.ts";
 import { rangesOf } from "../../cluster/bus/slot-bitmap.ts";
 import { steadyMs, waitAtMost } from "../../io/clock.ts";
 import { MODULE_TYPES } from "../../rdb/module-types.ts";
+import { numberIn } from "../../resp/info-fields.ts";
 import { copyFunctions } from "../functions.ts";
 import { rangesText } from "../node-view.ts";
 import { CLEANUP_TIMEOUT_MS, type OperatorUi, progressOf } from "../operator-ui.ts";
@@ -245,17 +247,20 @@ export class SlotMoves {
    * before clients reach it.
    */
   async #provideFunctions(): Promise<void> {
-    const { cluster, ui, survey } = this;
+    const { cluster, survey } = this;
     for (const { id, slots } of this.masters) {
       const source = this.#moves.find(({ target }) => target === id)?.source;
       if (slots.length > 0 || source === undefined) continue;
       try {
-        await copyFunctions(cluster.node(source), cluster.node(id), (reason) => ui.printLine(reason), "keep");
+        await copyFunctions(cluster.node(source), cluster.node(id), "keep");
       } catch (error) {
-        // The FUNCTION command may be renamed or forbidden. The slots can still be moved, so only print a
-        // message.
         if (!(error instanceof NodeReplyError)) throw error;
-        ui.printLine(`Functions were not copied to ${survey.nameOf(id)}: ${error.message}`);
+        // FUNCTION may be unknown, renamed or denied, which is harmless if there are no libraries.
+        const info = await readOptionalInfo(cluster.node(source), "memory");
+        if (info.size === 0 || numberIn(info, "number_of_libraries") > 0)
+          throw new OperatorError(
+            `cannot copy the functions to ${survey.nameOf(id)}, so no slots were moved: ${error.message}`,
+          );
       }
     }
   }

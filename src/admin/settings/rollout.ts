@@ -46,6 +46,8 @@ export class Rollout {
   readonly failures: string[] = [];
   /** Follows the failures. */
   advice = "Fix the cause, then run the same command again with --yes.";
+  /** Sentences about a change that has taken effect, but may not last. */
+  readonly shortfalls: string[] = [];
 
   constructor(readonly nodeCount: number) {}
 
@@ -65,13 +67,15 @@ export class Rollout {
     return results;
   }
 
-  /** Throws an OperatorError that lists the failed nodes, if there are any. */
+  /** Throws an OperatorError that lists the failed nodes and the shortfalls, if there are any. */
   finish(): void {
-    if (this.failures.length === 0) return;
+    if (this.failures.length === 0 && this.shortfalls.length === 0) return;
+    if (this.failures.length === 0) throw new OperatorError([...this.shortfalls, this.advice].join("\n"));
     throw new OperatorError(
       [
         `failed on ${countOf(this.failures.length, this.nodeCount, "node")}:`,
         ...this.failures,
+        ...this.shortfalls,
         this.advice,
       ].join("\n"),
     );

@@ -97,7 +97,7 @@ class SettingChange {
       );
       for (const line of risks) ui.printLine(line);
       if (request.ifUnchanged === "save") await this.#execute(changes);
-      if (request.ifUnchanged === "store") (await this.#store(changes))?.report(this.#rollout, ui);
+      if (request.ifUnchanged === "store") (await this.#store(changes))?.report(this.#rollout);
     }
     this.#rollout.finish();
   }
@@ -222,10 +222,10 @@ class SettingChange {
         `Saved on ${count(saved.length, "node")}. If the command that starts a node has --${name}, that flag wins at a restart.`,
       );
     if (unsaved.length > 0)
-      ui.printLine(
-        `Warning: a restart loses the value on ${unsaved.toSorted().join(", ")}: there is no configuration file to save it in.`,
+      this.#rollout.shortfalls.push(
+        `a restart loses the value on ${unsaved.toSorted().join(", ")}: there is no configuration file to save it in.`,
       );
-    shared?.report(this.#rollout, ui);
+    shared?.report(this.#rollout);
   }
 
   /** Stores the values as cluster state, once they are known to work. */

@@ -8,7 +8,6 @@ import { randomHex } from "../../io/random.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import type { LiveNode } from "../live-cluster.ts";
 import type { NodeView } from "../node-view.ts";
-import type { OperatorUi } from "../operator-ui.ts";
 import { Rollout } from "./rollout.ts";
 
 /** Stores the entries on a node. Returns the greatest version counter that the node has. */
@@ -110,10 +109,10 @@ export class SharedChange {
     return this.isAgreed && this.hasStored(node);
   }
 
-  report(rollout: Rollout, ui: OperatorUi): void {
+  report(rollout: Rollout): void {
     if (this.failureReason !== undefined)
-      ui.printLine(
-        `Warning: this change is not cluster state, so a restart or a new node can undo it: ${this.failureReason}.`,
+      rollout.shortfalls.push(
+        `this change is not cluster state, so a restart or a new node can undo it: ${this.failureReason}.`,
       );
     else if (this.isAgreed)
       rollout.advice =

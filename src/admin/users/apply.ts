@@ -8,7 +8,7 @@ import { describeChanges, type IfUnchanged, membersOf, Rollout } from "../settin
 import { SharedChange } from "../settings/shared.ts";
 import { type Definitions, replacementRules } from "./definitions.ts";
 import { changesBetween, type UserChange } from "./differences.ts";
-import { NodeUsers, unsavedWarning } from "./node-users.ts";
+import { NodeUsers, unsavedText } from "./node-users.ts";
 import { checkPeerAccess, requireOperatorAccess } from "./safety.ts";
 
 type Plan = ReadonlyMap<NodeUsers, readonly UserChange[]>;
@@ -46,8 +46,8 @@ export async function applyUsers(
     if (ifUnchanged !== "nothing") {
       const shared = await reserve(cluster, nodes);
       await shared.store(entriesOf(wanted), rollout);
-      if (ifUnchanged === "save") await save(nodes, shared, rollout, ui);
-      shared.report(rollout, ui);
+      if (ifUnchanged === "save") await save(nodes, shared, rollout);
+      shared.report(rollout);
     }
   }
   rollout.finish();
@@ -97,18 +97,13 @@ async function execute(
     return await now.applyAll(changesBetween(now.users, wanted, now.hasName));
   });
   ui.printLine(`The users now match the file on ${count(updated.length, "node")}.`);
-  await save(updated, shared, rollout, ui);
-  shared.report(rollout, ui);
+  await save(updated, shared, rollout);
+  shared.report(rollout);
 }
 
-async function save(
-  nodes: readonly NodeUsers[],
-  shared: SharedChange,
-  rollout: Rollout,
-  ui: OperatorUi,
-): Promise<void> {
+async function save(nodes: readonly NodeUsers[], shared: SharedChange, rollout: Rollout): Promise<void> {
   const unsaved = await rollout.tryEach(nodes, "not saved", async (each) =>
     shared.isKeptBy(each.node) || (await each.save()) ? undefined : each.node.address,
   );
-  if (unsaved.length > 0) ui.printLine(unsavedWarning(unsaved));
+  if (unsaved.length > 0) rollout.shortfalls.push(unsavedText(unsaved));
 }

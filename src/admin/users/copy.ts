@@ -2,16 +2,18 @@
 // none, and it lacks the changes of ACL SETUSER.
 import { DEFAULT_USER } from "../../acl/users.ts";
 import { ignoreErrorReply, NodeReplyError, OperatorError } from "../../client/errors.ts";
+import { readOptionalInfo } from "../../client/info.ts";
 import { keepWords } from "../../config/shared/messages.ts";
 import type { Target } from "../../client/resp-client.ts";
 import { LiveNode } from "../live-cluster.ts";
 import type { OperatorUi } from "../operator-ui.ts";
-import { copyEntries } from "../settings/shared.ts";
+import { readSettings } from "../settings/node-settings.ts";
+import { copyEntries, readEntries } from "../settings/shared.ts";
 import { displayed } from "./definitions.ts";
 import { changesBetween, type UserChange } from "./differences.ts";
 import { canRun, isCertified, REPLICATION_COMMANDS, userOf } from "./login.ts";
 import { NodeLogins, operatorLogin } from "./node-logins.ts";
-import { NodeUsers, unsavedWarning } from "./node-users.ts";
+import { NodeUsers, unsavedText } from "./node-users.ts";
 
 export interface UserCopy {
   /** Lines for the plan that the operator confirms. */
@@ -32,7 +34,7 @@ export async function openNewNode(target: Target): Promise<LiveNode> {
   }
 }
 
-/** Rejects with an OperatorError if the new node could not work with the cluster's users. */
+/** Rejects with an OperatorError if the new node could not receive or keep the cluster's users, or work with them. */
 export async function planUserCopy(entry: LiveNode, node: LiveNode, isReplica: boolean): Promise<UserCopy> {
   const source = await NodeUsers.read(entry).catch((error: unknown) => {
     if (error instanceof NodeReplyError) return error;
@@ -40,10 +42,10 @@ export async function planUserCopy(entry: LiveNode, node: LiveNode, isReplica: b
   });
   if (source instanceof NodeReplyError) {
     if (entry.target.username !== undefined && node.target.username !== entry.target.username) throw source; // the new node needs the operator's user
-    const isDenied = source.reply.startsWith("NOPERM");
-    return isDenied
-      ? { ...NO_COPY, plan: [`Warning: the users are not copied: ${source.message}`] }
-      : NO_COPY;
+    if (!source.reply.startsWith("NOPERM")) return NO_COPY;
+    throw new OperatorError(
+      `cannot copy the cluster's users: ${source.message}. Use an administrator's login.`,
+    );
   }
   const warnings = await checkLogins(source, node, isReplica);
   // A node without ACL can join a cluster that has only the default user.
@@ -60,6 +62,10 @@ export async function planUserCopy(entry: LiveNode, node: LiveNode, isReplica: b
     };
     return { plan: warnings, run };
   }
+  if ((await readEntries(entry)).length === 0 && (await lacksFiles(node)))
+    throw new OperatorError(
+      `${unsavedText([node.address])} Start the node with one of them. Nothing was changed.`,
+    );
   return {
     plan: [
       `${node.address} receives the users of ${entry.address}:`,
@@ -68,6 +74,14 @@ export async function planUserCopy(entry: LiveNode, node: LiveNode, isReplica: b
     ],
     run: (ui) => copy(target, changes, entry, ui),
   };
+}
+
+/** Returns true if the node is known to have neither a configuration file nor an ACL file. */
+async function lacksFiles(node: LiveNode): Promise<boolean> {
+  const settings = await readSettings(node, "aclfile").catch(ignoreErrorReply);
+  return (
+    settings?.get("aclfile") === "" && (await readOptionalInfo(node, "server")).get("config_file") === ""
+  );
 }
 
 async function checkLogins(
@@ -112,11 +126,15 @@ async function copy(
   for (const change of changes) if (change.name === DEFAULT_USER) await target.apply(change);
   const hasEntries = await copyEntries(entry, node);
   try {
-    if (!(await target.save()) && !hasEntries) ui.printLine(unsavedWarning([node.address]));
+    if (!(await target.save()) && !hasEntries) throw new OperatorError(unsavedText([node.address]));
   } catch (error) {
     if (!(error instanceof NodeReplyError)) throw error;
     // Otherwise a restart would restore the users of a cluster that the node has left.
     await node.ask("REPLCONF", ...keepWords(node.id)).catch(ignoreErrorReply);
-    ui.printLine(`Warning: the users were not saved: ${error.message}`);
+    if (!hasEntries)
+      throw new OperatorError(
+        `the users were not saved: ${error.message}\nPut them into the files of ${node.address}, then run the same command again.`,
+      );
+    ui.printLine(`Warning: the users are stored as cluster state, but not in a file: ${error.message}`);
   }
 }

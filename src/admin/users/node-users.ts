@@ -76,5 +76,5 @@ async function ruleNamesOf(node: LiveNode): Promise<ReadonlySet<string>> {
   return new Set([...categories.map((name) => `@${name}`), ...commands.flat()]);
 }
 
-export const unsavedWarning = (addresses: readonly string[]): string =>
-  `Warning: a restart loses the users of ${addresses.join(", ")}: there is no aclfile or configuration file to save them in.`;
+export const unsavedText = (addresses: readonly string[]): string =>
+  `a restart loses the users of ${addresses.join(", ")}: there is no aclfile or configuration file to save them in.`;

@@ -152,7 +152,7 @@ for (const peer of variants(PEERS, 1))
     const script = `exec "$@" "$(printf 'a\\377b')" ${server.address} --yes`;
     const { code, output } = await run(["sh", "-c", script, "sh", ...CLI, "config", "set", "masterauth"]);
     expect(output).toContain(`a restart loses the value on ${server.address}`);
-    expect(code).toBe(0);
+    expect(code).toBe(1);
     expect((await client.reply("CONFIG", "GET", "masterauth")).raw.toString("latin1")).toContain("a\xffb");
   });
 

@@ -123,21 +123,27 @@ test("rules for databases are applied once every node knows them, unless they st
   expect(await client.ask("ACL", "DRYRUN", "app", "SELECT", 2)).toBe("OK");
 });
 
-test("add-node with only a password accepts a node without one, and reports users that it cannot save", async () => {
-  const [first, added] = await Promise.all([
+test("add-node with only a password accepts a node without one, unless the node cannot save it", async () => {
+  const [first, bare, added] = await Promise.all([
     startSlotmesh(scope),
     startSlotmesh(scope, { masterauth: PASSWORD }),
+    startSlotmesh(scope, { masterauth: PASSWORD }, { config: ["hz 10"] }),
   ]);
   await ownAllSlots(first);
   await (await first.connect()).ok("CONFIG", "SET", "requirepass", PASSWORD);
-  const args = ["add-node", added.address, first.address, "--replica-of", "fewest", "--yes"];
-  const { code, output } = await run([...slotmesh(TESTED_RUNTIME), ...args], {
-    env: { REDISCLI_AUTH: PASSWORD },
+  const add = (address: string) =>
+    run(
+      [...slotmesh(TESTED_RUNTIME), "add-node", address, first.address, "--replica-of", "fewest", "--yes"],
+      {
+        env: { REDISCLI_AUTH: PASSWORD },
+      },
+    );
+  expect(await add(bare.address)).toMatchObject({
+    code: 1,
+    output: expect.stringContaining(`a restart loses the users of ${bare.address}`),
   });
-  expect([code, output]).toEqual([
-    0,
-    expect.stringContaining(`a restart loses the users of ${added.address}`),
-  ]);
+  expect(await (await bare.connect()).ask("PING")).toBe("PONG");
+  expect(await add(added.address)).toMatchObject({ code: 0 });
 });
 
 test("add-node refuses a node that lacks rules for databases", async () => {

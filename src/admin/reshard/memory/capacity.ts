@@ -82,6 +82,7 @@ export class Capacity {
 
   /** Returns true if each target could take all the data of its sources, so that slot sizes do not matter. */
   isAmpleFor(moves: readonly SlotMove[]): boolean {
+    if (this.#hiddenTarget(moves) !== undefined) return false;
     return [...this.shards].every(([id, { limits }]) => {
       const sources = moves
         .filter(({ target }) => target === id)
@@ -102,6 +103,11 @@ export class Capacity {
    * @returns warnings for the plan
    */
   check(moves: readonly SlotMove[], bytes: Float64Array): string[] {
+    const hidden = this.#hiddenTarget(moves);
+    if (hidden !== undefined)
+      throw new OperatorError(
+        `${hidden} denies INFO, so it could evict keys unnoticed. Allow +info, or pass --allow-eviction. Nothing was changed.`,
+      );
     return this.#judge(
       [...this.shards].flatMap(([id, { limits }]) =>
         limits.map((limit) => ({ limit, bytes: receivedBy(id, moves, bytes) })),
@@ -118,6 +124,12 @@ export class Capacity {
     const bytes = Math.min(master.usedBytes + addedBytes, master.maxmemoryBytes, master.ceilingBytes);
     const limits = await replicaLimits(node, name, { ...replica, usedBytes: 0 }, master);
     return this.#judge(limits.map((limit) => ({ limit, bytes })));
+  }
+
+  /** Returns the name of a target whose memory cannot be checked, unless evictions are allowed. */
+  #hiddenTarget(moves: readonly SlotMove[]): string | undefined {
+    const hidden = moves.map(({ target }) => this.shards.get(target)).find((shard) => shard?.master.isHidden);
+    return this.allowEviction ? undefined : hidden?.limits[0]!.nodeName;
   }
 
   #isBinding({ effect }: Limit): boolean {

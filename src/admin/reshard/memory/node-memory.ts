@@ -20,6 +20,8 @@ export interface NodeMemory {
   /** The `memory-ceiling` setting, which includes a reserve. Infinity for other servers. */
   readonly ceilingSetting: number;
   readonly isSlotmesh: boolean;
+  /** True if the node denies INFO. */
+  readonly isHidden: boolean;
   /** True if the eviction policy has keys to choose from. */
   readonly canEvict: boolean;
 }
@@ -44,6 +46,7 @@ export async function readMemory(node: Requester): Promise<NodeMemory> {
     ceilingBytes: fields?.has("memory_headroom") ? usedBytes + number("memory_headroom") : addressSpaceBytes,
     ceilingSetting: number("memory_ceiling") || addressSpaceBytes,
     isSlotmesh,
+    isHidden: fields === undefined,
     canEvict,
   };
 }

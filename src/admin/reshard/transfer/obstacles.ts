@@ -8,7 +8,7 @@ import {
 } from "../../../../assembly/rdb/format.ts";
 import { ignoreErrorReply } from "../../../client/errors.ts";
 import { readInfo } from "../../../client/info.ts";
-import { type ModuleType, moduleTypeNamed } from "../../../rdb/module-types.ts";
+import { type ModuleType, moduleTypeNamed, SERIES_TYPE } from "../../../rdb/module-types.ts";
 import { payloadVersion } from "../../../rdb/payload.ts";
 import { bytesOf } from "../../../resp/byte-text.ts";
 import type { Part } from "../../../resp/encode.ts";
@@ -16,7 +16,7 @@ import { attributesIn, otherDatabasesIn } from "../../../resp/info-fields.ts";
 import { count } from "../../text/numbers.ts";
 import type { LiveNode } from "../../live-cluster.ts";
 import { readSettings } from "../../settings/node-settings.ts";
-import { missingTypes, readTypesInUse } from "../../type-support.ts";
+import { mayHaveRules, missingTypes, readTypesInUse } from "../../type-support.ts";
 import { groupBySize } from "../slot-plan.ts";
 import type { MoveEnd, Pair } from "./dialect.ts";
 import { keysInSlot, keyText } from "./key-sender.ts";
@@ -58,10 +58,12 @@ export async function findObstacle(
     );
   const search = (problemOf: ProblemOf): Promise<string | undefined> =>
     findKey(source, used, keys, problemOf).catch(ignoreErrorReply);
-  if (pair.source.dialect !== "slotmesh")
-    return pair.target.dialect === "slotmesh"
-      ? await search(unsupportedType(source, target, await missingTypes(target)))
-      : undefined;
+  if (pair.source.dialect !== "slotmesh") {
+    const hasSeries = (await missingTypes(source, [SERIES_TYPE])).length === 0;
+    const ruleObstacle = hasSeries ? await search(compactionRules(source)) : undefined;
+    if (ruleObstacle !== undefined || pair.target.dialect !== "slotmesh") return ruleObstacle;
+    return await search(unsupportedType(source, target, await missingTypes(target)));
+  }
   const missing = await missingTypes(target, await readTypesInUse(source));
   const typeObstacle =
     missing.length > 0 ? await search(unsupportedType(source, target, missing)) : undefined;
@@ -122,6 +124,13 @@ const unsupportedType =
       ? undefined
       : `has the type ${keyText(type)}, which ${target.address} does not support`;
   };
+
+const compactionRules =
+  (source: LiveNode): ProblemOf =>
+  async (key) =>
+    (await source.text("TYPE", key)) === SERIES_TYPE.name && mayHaveRules(await source.askRaw("TS.INFO", key))
+      ? "has a compaction rule, which Redis leaves out of MIGRATE. Replace the node by replication instead"
+      : undefined;
 
 const expiringFields =
   (source: LiveNode, target: LiveNode): ProblemOf =>

@@ -75,19 +75,24 @@ export class SettingsBed {
 
   /** Runs `slotmesh add-node` for a new replica of the first master. */
   async addNode(server?: Server): Promise<void> {
-    const [shard] = this.cluster.shards;
     const added = server ?? (await this.cluster.startServer());
+    await this.tryAddNode(added);
+    this.cluster.shards[0]!.push(added);
+    await this.cluster.untilHealthy();
+  }
+
+  /** Like `addNode`, for a run that may fail. Returns its output. */
+  tryAddNode(added: Server): Promise<string> {
+    const [shard] = this.cluster.shards;
     const options = {
       node: `${added.host}:${PORT}`,
       by: "slots",
       weights: new Map(),
       replicaOf: shard![0]!.id,
     } as const;
-    await this.#operate(shard![0]!, this.newOperator(), async (target, ui) =>
+    return this.#operate(shard![0]!, this.newOperator(), async (target, ui) =>
       addNode(await LiveCluster.connect(target), options, ui),
     );
-    shard!.push(added);
-    await this.cluster.untilHealthy();
   }
 
   /** Runs `slotmesh drain`, and returns its output. */

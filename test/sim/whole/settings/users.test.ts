@@ -169,7 +169,7 @@ scenario("users that exceed a request's limit are applied one by one", async (si
   await bed.servers[0]!.must("CONFIG", "SET", "proto-max-bulk-len", "1mb");
   const large = ["a", "b"].map((name) => `user ${name} on nopass ~${name.repeat(600_000)}\n`);
   expect(await bed.apply(usersFile() + large.join(""))).toMatch(
-    /^The users now match.*Warning: this change is not cluster state/s,
+    /^The users now match.*\nthis change is not cluster state/s,
   );
   expect(await bed.usersByNode()).toEqual(["a b"]);
 });
@@ -299,6 +299,7 @@ scenario(
     await newcomer.must("CLUSTER", "RESET");
     await killAndRestart(sim, newcomer);
     expect(await newcomer.must("ACL", "USERS")).toContain("former");
+    expect(await bed.tryAddNode(newcomer)).toMatch(/the users were not saved.*same command again.$/s);
     await bed.addNode(newcomer);
     await bed.restartAll();
     expect(await bed.usersByNode()).toEqual(everywhere(bed, "kept revoked"));
