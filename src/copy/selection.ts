@@ -4,6 +4,7 @@ import { byteText } from "../resp/byte-text.ts";
 import { Glob } from "../resp/glob.ts";
 import { keyText } from "../rdb/errors.ts";
 import { addCount, count } from "../admin/text/numbers.ts";
+import { requireSupported } from "./completeness.ts";
 import { indexId, type IndexName } from "./index-names.ts";
 import { type KeySink, type PieceSink, type PiecesType, qualifiedName, type SourceKey } from "./model.ts";
 import { type Omission, Omissions } from "./omissions.ts";
@@ -17,7 +18,7 @@ export interface SelectionOptions {
   /** Target databases by source database. Default: each key keeps its database. */
   readonly mappedDatabases?: ReadonlyMap<number, number>;
   readonly skippedDatabases?: ReadonlySet<number>;
-  /** True to skip the keys of unsupported types. Default: such a key stops the operation. */
+  /** True to skip the keys, indexes and other data that cannot be copied. Default: such data stops the operation. */
   readonly skipsUnsupported?: boolean;
 }
 
@@ -39,16 +40,10 @@ export class Selection {
     return this.#glob === undefined && !this.options.skippedDatabases?.size;
   }
 
-  /** Equal for selections that were made with the same flags. */
+  /** Equal for selections that were made with the same flags, but for `--skip-unsupported`, which a second run may add. */
   get fingerprint(): string {
-    const {
-      match = [],
-      mappedDatabases = [],
-      skippedDatabases = [],
-      skipsUnsupported = false,
-    } = this.options;
-    const lists = [[...match], [...mappedDatabases], [...skippedDatabases]];
-    return JSON.stringify([...lists, this.includesLibraries, skipsUnsupported]);
+    const { match = [], mappedDatabases = [], skippedDatabases = [] } = this.options;
+    return JSON.stringify([[...match], [...mappedDatabases], [...skippedDatabases], this.includesLibraries]);
   }
 
   /** Returns undefined if the database is skipped. */
@@ -119,7 +114,9 @@ export class SelectingSink implements KeySink {
   /** The keys that `--match` or `--skip-db` has left out, unless the source has not even listed them. */
   unselectedKeys = 0;
   readonly omissions = new Omissions();
+  /** Includes the gaps, and the losses that `--skip-unsupported` has accepted. */
   readonly warnings = new Set<string>();
+  readonly gaps = new Set<string>();
   /** The search indexes stay here: a target can create them only when all shards have reported theirs. */
   readonly indexes: SourceIndexes;
 
@@ -163,6 +160,20 @@ export class SelectingSink implements KeySink {
     this.warnings.add(text);
   }
 
+  gap(text: string): void {
+    this.gaps.add(text);
+    this.warning(text);
+  }
+
+  loss(text: string): void {
+    requireSupported([text], this.selection.options.skipsUnsupported);
+    this.warning(text);
+  }
+
+  missingSlots({ length }: readonly number[]): void {
+    if (length > 0) this.gap(`The source lacks the AOFs for ${count(length, "slot")} of the cluster.`);
+  }
+
   rule(source: SourceKey, destination: Uint8Array): void {
     if (this.slotOf === undefined) return;
     const { database, key } = this.#mapped(source);
@@ -174,7 +185,7 @@ export class SelectingSink implements KeySink {
     const cause = isSelected
       ? "the keys are in different slots of the target. The series refuses samples until TS.DELETERULE removes the rule. To keep the rule, use one hash tag or a pinned database"
       : "its destination is not selected";
-    this.warning(
+    this.loss(
       `The compaction rule from ${keyText(key)} to ${keyText(destination)} is lost, because ${cause}.`,
     );
   }

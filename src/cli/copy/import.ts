@@ -9,6 +9,7 @@ import { realPath } from "../../io/disk.ts";
 import { StartError } from "../../io/serving/start-error.ts";
 import { lockFolderOf } from "../../server/base/opened-directory.ts";
 import { readServer } from "../command-line/connection.ts";
+import { usageError } from "../command-line/flags.ts";
 import { openedDirectoryOf } from "./arguments.ts";
 import { readSelection, runCopyCommand } from "./command.ts";
 import { startFollowing } from "./following.ts";
@@ -16,6 +17,8 @@ import { startFollowing } from "./following.ts";
 /** @param args the arguments after `import`, as byte strings (one character per byte) */
 export function runImport(args: readonly string[]): Promise<void> {
   return runCopyCommand("import", args, async ({ flags, words, ui }) => {
+    if (flags.has("follow") && flags.has("allow-live-source"))
+      throw usageError("import", "--follow and --allow-live-source exclude each other");
     const sourceDirectory = openedDirectoryOf(words[0]);
     return await importData(
       {
@@ -29,6 +32,8 @@ export function runImport(args: readonly string[]): Promise<void> {
         replaces: flags.has("replace"),
         skipsMemoryCheck: flags.has("skip-memory-check"),
         allowsEviction: flags.has("allow-eviction"),
+        allowsPartial: flags.has("allow-partial"),
+        allowsLiveSource: flags.has("allow-live-source"),
         prunes: flags.has("prune"),
         method: flags.value("method") as Method | undefined,
         follow: flags.has("follow") ? () => startFollowing(ui, flags.has("json")) : undefined,

@@ -27,6 +27,8 @@ export function runRestore(args: readonly string[]): Promise<void> {
       conflictPrefix,
       skipsMemoryCheck: flags.has("skip-memory-check"),
       allowsEviction: flags.has("allow-eviction"),
+      allowsPartial: flags.has("allow-partial"),
+      allowsLiveSource: flags.has("allow-live-source"),
     };
     return restore(options, ui);
   });

@@ -25,7 +25,7 @@ export function runVerify(args: readonly string[]): Promise<void> {
     return verify(
       "path" in a ? { ...a, stop } : a,
       b,
-      { selection: readSelection(flags), limit: readLimit(flags) },
+      { selection: readSelection(flags), limit: readLimit(flags), allowsPartial: flags.has("allow-partial") },
       ui,
     );
   });

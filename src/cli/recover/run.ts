@@ -27,7 +27,13 @@ export async function runRecover(args: readonly string[]): Promise<void> {
       : (...plan) => {
           provideEngine("release");
           limitGarbage();
-          return prepareFill({ path, skipsMemoryCheck: flags.has("skip-memory-check") }, ...plan, ui);
+          const options = {
+            path,
+            skipsMemoryCheck: flags.has("skip-memory-check"),
+            skipsUnsupported: flags.has("skip-unsupported"),
+            allowsPartial: flags.has("allow-partial"),
+          };
+          return prepareFill(options, ...plan, ui);
         };
   const run = (): Promise<void> => recover(cluster, fill, ui);
   await (confirmation.isDryRun ? run() : exclusively(cluster, ui, run)).finally(() => ui.endProgress());

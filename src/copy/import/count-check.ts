@@ -19,8 +19,6 @@ export interface CountComparison extends ImportCounts {
   readonly text: string;
 }
 
-const VERIFY = "Stop the writers, then compare both sides with slotmesh verify.";
-
 /** Call it before `Destination.finish`. Rejects with an OperatorError if a key is lost or left over. */
 export async function compareCounts(sides: ImportPlan, watch: SourceWatch): Promise<CountComparison> {
   const { source, target, selection, wasEmpty, destination } = sides;
@@ -34,10 +32,7 @@ export async function compareCounts(sides: ImportPlan, watch: SourceWatch): Prom
     result,
     text: `The source has ${keysText(sourceKeys)}. ${detail}`.trimEnd(),
   });
-  const changed = conclude(
-    "source-changed",
-    `The source may have received writes that the target lacks. ${VERIFY}`,
-  );
+  const changed = conclude("source-changed", "It may have received writes that the target lacks.");
 
   if (await watch.hasChanged()) return changed;
   const isComparable = wasEmpty && selection.options.match === undefined && from.isCounted;

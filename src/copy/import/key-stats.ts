@@ -1,6 +1,7 @@
 // Counts the keys of a live deployment with INFO or DBSIZE.
 import { withLink } from "../../client/command-link.ts";
-import { numberIn } from "../../resp/info-fields.ts";
+import { attributesIn, type Info, numberIn } from "../../resp/info-fields.ts";
+import { commandTable } from "../../commands/families.ts";
 import { addCount, sum } from "../../admin/text/numbers.ts";
 import type { Deployment } from "../deployment.ts";
 import { Selection } from "../selection.ts";
@@ -17,6 +18,10 @@ export interface KeyStats {
   readonly hasAllDatabases: boolean;
   /** The memory that the keys use. 0 if unknown. */
   readonly datasetBytes: number;
+  /** True for a replica that has no link to its master. */
+  readonly isDetached: boolean;
+  /** True if INFO has the statistics of commands. */
+  readonly countsCommands: boolean;
   /** Undefined if the user may not run INFO. */
   readonly revision: Revision | undefined;
 }
@@ -26,6 +31,8 @@ interface Revision {
   readonly changes: readonly number[];
   /** Changes with every snapshot. */
   readonly saves: string;
+  /** The calls of write commands, including those that changed nothing. A snapshot does not reset them. */
+  readonly writeCalls: number;
 }
 
 const CHANGES = "rdb_changes_since_last_save";
@@ -34,7 +41,10 @@ export async function readKeyStats({ shards }: Deployment): Promise<KeyStats> {
   const parts = await Promise.all(
     shards.map((shard) =>
       withLink(createReadingLink(shard.target), async (link) => {
-        const [databases, info] = await Promise.all([readDatabases(link), readOptionalInfo(link, "default")]);
+        const [databases, info] = await Promise.all([
+          readDatabases(link),
+          readOptionalInfo(link, "default", "commandstats"),
+        ]);
         return [{ ...databases, keys: await withoutUnserved(link, shard, databases.keys) }, info] as const;
       }),
     ),
@@ -46,24 +56,34 @@ export async function readKeyStats({ shards }: Deployment): Promise<KeyStats> {
   const revision: Revision = {
     changes: infos.map((info) => Number(info.get(CHANGES)) + numberIn(info, "evicted_keys")),
     saves: infos.flatMap((info) => [info.get("rdb_saves"), info.get("rdb_last_save_time")]).join(),
+    writeCalls: sum(infos.map(writeCallsIn)),
   };
   return {
     keys,
     isCounted: sizes.every(([, size]) => size !== undefined),
     hasAllDatabases: parts.every(([{ isComplete }]) => isComplete),
     datasetBytes: sum(infos.map((info) => numberIn(info, "used_memory_dataset"))),
+    isDetached: infos.some((info) => info.get("master_link_status") === "down"),
+    countsCommands: infos.every((info) => info.keys().some((name) => name.startsWith("cmdstat_"))),
     revision: infos.every((info) => info.has(CHANGES)) ? revision : undefined,
   };
 }
 
-/** Returns undefined if unknown. A snapshot, such as that of the import's own PSYNC, can hide writes. */
+function writeCallsIn(info: Info): number {
+  const writes = commandTable.rows.filter(({ command }) => command.flags.includes("write"));
+  return sum(writes.map(({ fullName }) => numberIn(attributesIn(info, `cmdstat_${fullName}`), "calls")));
+}
+
+/** Returns undefined if unknown. */
 export function hasChangedBetween(
   { revision: first }: KeyStats,
-  { revision: last }: KeyStats,
+  { revision: last, countsCommands }: KeyStats,
 ): boolean | undefined {
   if (first === undefined || last === undefined) return undefined;
   if (last.changes.some((changes, i) => changes > first.changes[i]!)) return true;
-  return first.saves === last.saves && first.changes.join() === last.changes.join() ? false : undefined;
+  if (first.saves === last.saves && first.changes.join() === last.changes.join()) return false;
+  // A snapshot, such as that of the import's own PSYNC, has reset the changes.
+  return countsCommands ? first.writeCalls !== last.writeCalls : undefined;
 }
 
 /** Returns the keys of the databases that the selection does not skip. */

@@ -1,5 +1,6 @@
 // The options and the report of an import.
 import type { Target } from "../../client/resp-client.ts";
+import type { CompletenessOptions } from "../completeness.ts";
 import type { Deployment } from "../deployment.ts";
 import type { LoopOptions } from "../follow/loop.ts";
 import type { Skipped } from "../omissions.ts";
@@ -8,7 +9,7 @@ import type { ValueDecoder } from "../source/values.ts";
 
 export type Method = "psync" | "scan";
 
-export interface ImportOptions {
+export interface ImportOptions extends CompletenessOptions {
   readonly source: Target;
   /** Set if the source is the server of this directory of `openServer`. */
   readonly sourceDirectory?: string | undefined;
@@ -49,8 +50,8 @@ export interface ImportCounts {
   /**
    * - `equal`: the counts are equal.
    * - `complete`: the counts alone prove nothing, but the target lacks no selected key.
-   * - `source-changed`: the source may have received writes after the copy, so its count proves nothing.
-   * - `unchecked`: the counts differ or cannot be compared, and a side did not allow a comparison of the key names.
+   * - `source-changed`: the source may have received writes after the copy, so its count proves nothing. Needs `allowsLiveSource`.
+   * - `unchecked`: the counts differ or cannot be compared, and a side did not allow a comparison of the key names. Needs `allowsPartial`.
    */
   readonly result: "equal" | "complete" | "source-changed" | "unchecked";
 }

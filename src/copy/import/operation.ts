@@ -5,6 +5,7 @@ import { keyText, RdbError } from "../../rdb/errors.ts";
 import { indexCountText, sum } from "../../admin/text/numbers.ts";
 import type { OperatorUi } from "../../admin/operator-ui.ts";
 import { CLOCK_STEP_MS, ExpiryShift, withClocks } from "../clocks.ts";
+import { requireIdle, requireWhole } from "../completeness.ts";
 import { followUntilStopped, type LoopOptions, staysIdle } from "../follow/loop.ts";
 import { followWithPsync } from "../follow/psync/replicator.ts";
 import { followWithTracking } from "../follow/tracking/replicator.ts";
@@ -13,7 +14,7 @@ import { nonZero, type Skipped, skippedLines } from "../omissions.ts";
 import { AWAITING_SNAPSHOT, blendedFraction, type Position, rateText, withProgress } from "../progress.ts";
 import { SelectingSink } from "../selection.ts";
 import { Meter, overrideSink, shiftedSink } from "../sinks.ts";
-import { readIndexes, storedFormOf } from "../source/live/indexes.ts";
+import { indexesLeftOut, readIndexes, storedFormOf } from "../source/live/indexes.ts";
 import { withLiveMasters } from "../source/live/masters.ts";
 import { psyncSource } from "../source/psync.ts";
 import { PsyncRefused } from "../source/replica-link.ts";
@@ -36,12 +37,13 @@ const CHANGED_CLOCK =
   "The clock of the source or the target was set during the import, so expiry times may be wrong. Check them with slotmesh verify.";
 const STOPPED_EARLY =
   "the import was stopped while the source was receiving writes, so the target is incomplete. Do not switch.";
+const STOP_WRITERS = "Stop its writers and run the same command again, or import with --follow.";
 const STAYED_IDLE = "The source has stayed idle. It is safe to switch if the writers are stopped.";
 const START_OVER = "Run the same command again to start over.";
 const AFTER_RELEASE =
   "Clients may be using the target, because it has been safe to switch. A new import therefore needs an empty target or --replace, which overwrites their writes.";
 
-/** Returns only the plan for a dry run. Rejects with an OperatorError, also if the count check fails. */
+/** Returns only the plan for a dry run. Rejects with an OperatorError, also if the copy is not known to be whole. */
 export async function importData(options: ImportOptions, ui: OperatorUi): Promise<PlanReport | ImportReport> {
   const plan = await planImport(options);
   const isConfirmed = await ui.confirm(plan.text, "Import?");
@@ -92,6 +94,15 @@ const preferringScan = (sink: KeySink): KeySink =>
     },
   });
 
+const isConclusive = ({ result }: CountComparison): boolean => result === "equal" || result === "complete";
+
+function verdictText(comparison: CountComparison): string {
+  const verdict = isConclusive(comparison)
+    ? "passed"
+    : "inconclusive: it does not prove that the target is complete";
+  return `Count check ${verdict}. The target has ${keysText(comparison.targetKeys)}. ${comparison.text}`;
+}
+
 class ImportRun {
   /** True once the first copy is complete. */
   isCopied = false;
@@ -109,8 +120,13 @@ class ImportRun {
   ) {
     this.#sink = new SelectingSink(plan.selection, writer, (database, key) => writer.slotOf(database, key));
     const prefersScan = plan.method === "psync" && plan.selection.options.skipsUnsupported !== true;
-    this.#meter = new Meter(shiftedSink(prefersScan ? preferringScan(this.#sink) : this.#sink, plan.shift));
-    this.#indexes = new TargetIndexes(plan.target, this.#sink.indexes, options.replaces === true);
+    const sink = overrideSink(this.#sink, { gap: (text) => this.#onGap(text) });
+    this.#meter = new Meter(shiftedSink(prefersScan ? preferringScan(sink) : sink, plan.shift));
+    this.#indexes = new TargetIndexes(
+      plan.target,
+      this.#sink.indexes,
+      options.replaces === true ? "replace" : "refuse",
+    );
   }
 
   async run(): Promise<Omit<ImportReport, Exclude<keyof PlanReport, "warnings">>> {
@@ -119,7 +135,7 @@ class ImportRun {
     const { text, ...countCheck } = options.follow
       ? await this.#copyAndFollow(options.follow)
       : await this.#copyOnce();
-    const warnings = [...this.#warnings(), ...(await this.#clockWarnings())];
+    const warnings = this.#warnings();
     const { expiredKeys } = this.writer;
     const { unselectedKeys = 0, ...skipped } = this.#skipped();
     const omitted = skippedLines({ expiredKeys, unselectedKeys, ...skipped });
@@ -150,12 +166,16 @@ class ImportRun {
   #warnings(): string[] {
     const { plan, writer } = this;
     const selectedKeys = writer.keys + writer.expiredKeys + sum(this.#sink.skippedTypes.values());
-    const warnings = new Set([...plan.warnings, ...plan.selection.matchWarnings(selectedKeys)]);
-    if (this.#sink.isUnfinished) warnings.add(UNFINISHED_SOURCE);
+    const warnings = [...plan.warnings, ...plan.selection.matchWarnings(selectedKeys)];
     return [...new Set([...warnings, ...this.#sourceWarnings])];
   }
 
-  async #clockWarnings(): Promise<string[]> {
+  #onGap(text: string): void {
+    requireWhole([text], this.options);
+    this.#sink.gap(text);
+  }
+
+  async #clockGaps(): Promise<string[]> {
     const { source, target, selection, shift, hasHiddenClock } = this.plan;
     if (hasHiddenClock) return this.writer.expiredKeys > 0 ? [HIDDEN_CLOCK] : [];
     // The import is complete, so the source may be gone.
@@ -174,8 +194,8 @@ class ImportRun {
     const listed = await withLiveMasters(source, ({ all }) => readIndexes(all));
     if (listed === undefined) return;
     const { indexes } = this.#sink;
-    // Up to release 0.4.0, a scan copied no index, so it must still succeed on a target without search.
-    indexes.skipsUnsupported = true;
+    const unreadable = selection.targetIndexes(listed).filter(({ options }) => options === undefined);
+    if (unreadable.length > 0) this.#sink.loss(indexesLeftOut(source, unreadable));
     indexes.replace(storedFormOf(listed).filter(({ database }) => selection.includesIndexesOf(database)));
   }
 
@@ -191,15 +211,23 @@ class ImportRun {
   }
 
   async #copyOnce(): Promise<CountComparison> {
-    const { plan, writer } = this;
+    const { plan, options, writer } = this;
     const { source } = plan;
+    const ifUnknown = options.allowsLiveSource === true ? undefined : true;
     const before = await readKeyStats(source);
     const supersededValues = await (plan.method === "psync" ? this.#readSnapshots() : this.#scan());
     const comparison = await compareCounts(plan, {
-      hasChanged: async () => hasChangedBetween(before, await readKeyStats(source)),
+      hasChanged: async () => hasChangedBetween(before, await readKeyStats(source)) ?? ifUnknown,
     });
-    const check = await this.#finish({ least: writer.keys - supersededValues, most: writer.keys });
-    return { ...comparison, text: `${check.text}\n${comparison.text}` };
+    if (comparison.result === "source-changed") requireIdle([`${comparison.text} ${STOP_WRITERS}`], options);
+    const check = await this.#finish(comparison, {
+      least: writer.keys - supersededValues,
+      most: writer.keys,
+    });
+    return {
+      ...comparison,
+      text: isConclusive(comparison) ? `${check.text}\n${comparison.text}` : verdictText(comparison),
+    };
   }
 
   /** Returns the number of values that were written more than once. */
@@ -236,6 +264,8 @@ class ImportRun {
     };
     const replicator = plan.method === "psync" ? followWithPsync(options) : followWithTracking(options);
     let wasEarly = false;
+    const stoppedEarly = (): OperatorError =>
+      new OperatorError(destination.isReleased ? STOPPED_EARLY : `${STOPPED_EARLY} ${START_OVER}`);
     const follow = async (): Promise<CountComparison> => {
       await this.#showCopy(replicator, replicator.copied);
       ui.interruptMessage = () =>
@@ -243,8 +273,7 @@ class ImportRun {
       const loop = startLoop();
       const release = (): Promise<void> => writer.confirm().then(() => destination.release());
       wasEarly = (await followUntilStopped(replicator, loop, release)) !== "safe";
-      if (wasEarly && !(await staysIdle(replicator, loop)))
-        throw new OperatorError(destination.isReleased ? STOPPED_EARLY : `${STOPPED_EARLY} ${START_OVER}`);
+      if (wasEarly && !(await staysIdle(replicator, loop))) throw stoppedEarly();
       if (plan.method === "scan") await this.#updateIndexes();
       const { writes } = await replicator.lag();
       return await compareCounts(plan, {
@@ -255,15 +284,11 @@ class ImportRun {
     const comparison = await Promise.race([follow(), replicator.failure, writer.failure]).finally(() =>
       replicator.close(),
     );
+    if (comparison.result === "source-changed") throw stoppedEarly();
     // The number of written keys means nothing after following, so the destination checks only for evictions.
-    await this.#finish({ least: 0, most: Infinity });
-    const isConclusive = comparison.result === "equal" || comparison.result === "complete";
-    if (wasEarly && comparison.result !== "source-changed") ui.printLine(STAYED_IDLE);
-    const verdict = isConclusive ? "passed" : "inconclusive: it does not prove that the target is complete";
-    return {
-      ...comparison,
-      text: `Count check ${verdict}. The target has ${keysText(comparison.targetKeys)}. ${comparison.text}`,
-    };
+    await this.#finish(comparison, { least: 0, most: Infinity });
+    if (wasEarly) ui.printLine(STAYED_IDLE);
+    return { ...comparison, text: verdictText(comparison) };
   }
 
   /** Shows the progress of the first copy until the target has acknowledged it. */
@@ -279,6 +304,7 @@ class ImportRun {
     });
     await withProgress(ui, "importing", position, () => copied.then(() => writer.flushed()));
     this.isCopied = true;
+    if (this.#sink.isUnfinished) this.#onGap(UNFINISHED_SOURCE);
     await this.#updateIndexes();
     const indexes = this.#indexes.count;
     const elapsedMs = Math.round(monotonicMs() - startedAtMs);
@@ -287,7 +313,10 @@ class ImportRun {
     if (indexes > 0) ui.printLine(`Created ${indexCountText(indexes)}.`);
   }
 
-  async #finish(expected: ExpectedKeys): Promise<CountCheck> {
+  /** A refusal leaves the marker on the target, so that the import can run again. */
+  async #finish({ result, text }: CountComparison, expected: ExpectedKeys): Promise<CountCheck> {
+    if (result === "unchecked") requireWhole([text], this.options);
+    for (const gap of await this.#clockGaps()) this.#onGap(gap);
     const check = await this.plan.destination.finish(expected);
     if (!check.ok) throw new OperatorError(check.text);
     return check;

@@ -4,6 +4,7 @@ import { isRefusal } from "../../client/replies.ts";
 import { bytesOf, byteText } from "../../resp/byte-text.ts";
 import { addCount, count, sum } from "../../admin/text/numbers.ts";
 import { assumeClocks, ExpiryShift, withClocks } from "../clocks.ts";
+import { requireIdle, requireSupported, requireWhole } from "../completeness.ts";
 import { withMasters } from "../connected-masters.ts";
 import { type Deployment, deploymentText, proxyRemedyOf, surveyDeployment } from "../deployment.ts";
 import { requireFollowable } from "../follow/psync/requirements.ts";
@@ -47,8 +48,6 @@ export interface ImportPlan extends Sides {
   readonly emptiesTarget: boolean;
   /** What the selection leaves out, as far as the source reveals it. A scan does not even list these. */
   readonly unselected: Skipped;
-  /** True if the source's user may not see every database. */
-  readonly hidesDatabases: boolean;
   readonly shift: ExpiryShift;
   /** True if a master of either side hides its clock, so that `shift` is a guess. */
   readonly hasHiddenClock: boolean;
@@ -60,6 +59,11 @@ export interface ImportPlan extends Sides {
 
 const PARTIAL_VALUES =
   "With --follow and --allow-eviction, a later write to a key that the target has evicted creates a partial value.";
+const HIDDEN_WRITES =
+  "The source does not count its writes in INFO, so the import cannot notice them. Allow +info for its user.";
+const HIDDEN_SWAPS =
+  "Without PSYNC, --follow notices SWAPDB and changes of consumer groups only in INFO. Allow +info for the source's user.";
+const DETACHED = "The source is a replica without a link to its master, so its data may be outdated.";
 const KEEP_OPEN =
   "The import fails if the process that serves the directory ends. Unless the application can stop writing without ending, first start a process that only calls openServer with the same options, and restart all other processes at once, so that it takes over.";
 
@@ -97,7 +101,7 @@ export async function planImport(options: ImportOptions): Promise<ImportPlan> {
   );
   const unreadable = method === "scan" ? indexes.filter((index) => index.options === undefined) : [];
   const copiedIndexes = selection.targetIndexes(indexes.filter((index) => !unreadable.includes(index)));
-  if (method === "psync" && selection.options.skipsUnsupported !== true) {
+  if (selection.options.skipsUnsupported !== true) {
     await requireSearch(target, copiedIndexes);
     refuseConflictingIndexes(indexes, selection);
   }
@@ -108,7 +112,7 @@ export async function planImport(options: ImportOptions): Promise<ImportPlan> {
   // All skipped databases count as one.
   const targetDatabases = new Set(Array.from(keyStats.keys.keys(), (each) => selection.targetDatabase(each)));
   if (tracks && !wasEmpty && targetDatabases.size > 1) throw new OperatorError(SEVERAL_DATABASES);
-  if (tracks && !wasEmpty && !keyStats.hasAllDatabases && !source.isCluster)
+  if (tracks && !wasEmpty && !keyStats.hasAllDatabases)
     throw new OperatorError(
       `the source denies INFO and SELECT, so it may have several databases, and ${SEVERAL_DATABASES}`,
     );
@@ -123,15 +127,26 @@ export async function planImport(options: ImportOptions): Promise<ImportPlan> {
     ...(isSearchDenied ? [indexesDenied(surveyed)] : []),
     ...(keyStats.hasAllDatabases ? [] : [DATABASES_DENIED]),
   ];
+  const gaps = [
+    ...(method === "scan" ? denials : []),
+    ...(tracks && !keyStats.countsCommands ? [HIDDEN_SWAPS] : []),
+    ...(options.follow && !tracks && options.allowsEviction === true ? [PARTIAL_VALUES] : []),
+    ...(keyStats.isDetached ? [DETACHED] : []),
+  ];
+  const losses = [
+    ...(unreadable.length > 0 ? [indexesLeftOut(surveyed, unreadable)] : []),
+    ...indexPlan.warnings,
+  ];
+  requireWhole(gaps, options);
+  requireSupported(losses, selection.options.skipsUnsupported);
+  if (options.follow === undefined && keyStats.revision === undefined) requireIdle([HIDDEN_WRITES], options);
   const keys = sum(needs.keysByDatabase.values());
   const warnings = [
     ...(shift.text === undefined
       ? []
       : [`${shift.text} Expiry times are shifted, so that they keep their remaining time.`]),
-    ...(method === "scan" ? denials : []),
-    ...(unreadable.length > 0 ? [indexesLeftOut(surveyed, unreadable)] : []),
-    ...indexPlan.warnings,
-    ...(options.follow && options.allowsEviction === true ? [PARTIAL_VALUES] : []),
+    ...gaps,
+    ...losses,
     ...(isListed ? selection.matchWarnings(keys) : []),
     ...(sourceDirectory === undefined ? [] : await directiveWarnings(sourceDirectory, target)),
   ];
@@ -145,7 +160,7 @@ export async function planImport(options: ImportOptions): Promise<ImportPlan> {
     ...(prunes ? ["With --prune, the target's keys that the source lacks may be deleted."] : []),
     options.follow
       ? "After the copy, the source's writes are copied until Ctrl-C."
-      : "Writes to the source during the import may be left out. To include them, pass --follow.",
+      : `Writes to the source during the import ${options.allowsLiveSource === true ? "may be left out" : "make it fail"}. To include them, pass --follow.`,
     ...(options.follow && sourceDirectory !== undefined ? [KEEP_OPEN] : []),
     ...(tracks ? TRACKING_LIMITS : []),
     ...warnings.map(warningLine),
@@ -156,7 +171,6 @@ export async function planImport(options: ImportOptions): Promise<ImportPlan> {
     destination,
     emptiesTarget,
     unselected,
-    hidesDatabases: !keyStats.hasAllDatabases,
     shift,
     hasHiddenClock: [...surveyed.shards, ...target.shards].some(({ clock }) => clock === undefined),
     datasetBytes: needs.bytes,

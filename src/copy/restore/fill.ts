@@ -14,6 +14,7 @@ import { nowMs } from "../../io/clock.ts";
 import type { StoredIndex } from "../../rdb/indexes/stored-index.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { earliestClock, withClocks } from "../clocks.ts";
+import { type CompletenessOptions, requireSupported, requireWhole } from "../completeness.ts";
 import { withMasters } from "../connected-masters.ts";
 import type { CopiedShard } from "../deployment.ts";
 import { namesText } from "../index-names.ts";
@@ -32,6 +33,7 @@ import { requireDatabases, requirePermissions, requireValueSupport } from "../ta
 import { checkCapacity } from "../target/checks/capacity.ts";
 import { IndexOwner } from "../target/index-owner.ts";
 import { KeepingSink } from "../target/keeping-sink.ts";
+import { UNFINISHED_SOURCE } from "../target/marker.ts";
 import { NeedsSink } from "../target/needs.ts";
 import { TargetWriter } from "../target/writer.ts";
 import { findOrigin } from "./origin.ts";
@@ -39,16 +41,18 @@ import { SourceCheck } from "./source-check.ts";
 
 const MEMORY_REMEDY = "Raise that limit, or first start the lost hosts with empty directories";
 
-export interface FillOptions {
+export interface FillOptions extends Pick<CompletenessOptions, "allowsPartial"> {
   /** A backup directory, an RDB file, a directory with AOFs, or an `s3://` URL. */
   readonly path: string;
   /** True to only warn if the keys do not seem to fit. Default: false. */
   readonly skipsMemoryCheck?: boolean | undefined;
+  /** See `SelectionOptions`. */
+  readonly skipsUnsupported?: boolean;
 }
 
 /** Reads the whole backup, and writes nothing. Rejects with an OperatorError, a DiskError or a BucketError. */
 export async function prepareFill(
-  { path, skipsMemoryCheck }: FillOptions,
+  { path, skipsMemoryCheck, skipsUnsupported = false, allowsPartial }: FillOptions,
   targets: readonly FillTarget[],
   { survivorIds, lost }: RecoveryPlan,
   ui: OperatorUi,
@@ -68,7 +72,7 @@ export async function prepareFill(
   const slots = targets.flatMap((target) => target.slots);
   // A surviving shard has the current libraries and indexes. The pattern leaves out those of the backup.
   const isTotalLoss = countSlots(slots) === SLOT_COUNT;
-  const selection = new Selection(isTotalLoss ? {} : { match: bytesOf("**") });
+  const selection = new Selection({ match: isTotalLoss ? undefined : bytesOf("**"), skipsUnsupported });
   const read = (verb: string, sink: KeySink, keys: () => number): Promise<void> =>
     withProgress(
       ui,
@@ -84,7 +88,13 @@ export async function prepareFill(
     ownsDatabase({ ...layout, slots }, entry.database) === true
       ? check.indexes.add(entry)
       : check.index(entry);
-  await read("checking", overrideSink(check, { index }), () => needs.keys);
+  const missingSlots = (missing: readonly number[]): void =>
+    check.missingSlots(
+      missing.filter((slot) => slots.some(({ start, end }) => start <= slot && slot <= end)),
+    );
+  await read("checking", overrideSink(check, { index, missingSlots }), () => needs.keys);
+  if (check.isUnfinished) check.gap(UNFINISHED_SOURCE);
+  requireWhole([...check.gaps, ...warnings], { allowsPartial });
   const indexes = check.indexes.copied();
   splitter.isFirstRead = false;
   const memoryLines = await withMasters(deployment, async (masters) => {
@@ -127,7 +137,9 @@ export async function prepareFill(
         })
         .catch((error: unknown) => {
           if (!(error instanceof NodeReplyError)) throw error;
-          if (!error.reply.includes("Index already exists")) ui.printLine(warningLine(error.message));
+          if (error.reply.includes("Index already exists")) return;
+          requireSupported([error.message], skipsUnsupported);
+          ui.printLine(warningLine(error.message));
         });
   };
   return { point, planLines, run };

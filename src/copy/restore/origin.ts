@@ -7,6 +7,7 @@ import { StoredBackup } from "../source/stored/backup.ts";
 interface Origin {
   /** The state that the source has, as a noun phrase. */
   readonly point: string;
+  /** One sentence for each file that is not known to be from this cluster. */
   readonly warnings: readonly string[];
 }
 
@@ -22,7 +23,7 @@ export function findOrigin(
   const check = (path: string, ids: readonly string[] = []): string[] => {
     if (ids.some((id) => memberIds.includes(id))) return [];
     const evidence = ids.length === 0 ? "it records no node ID" : "none of its nodes is a member of this one";
-    return [`${path} may be from another cluster: ${evidence}. Check the path before you confirm.`];
+    return [`${path} may be from another cluster: ${evidence}. Check the path.`];
   };
   if (source instanceof StoredBackup) {
     const { createdAt, files } = source.manifest;

@@ -3,11 +3,12 @@
 import { BucketError } from "../../bucket/store.ts";
 import { OperatorError } from "../../client/errors.ts";
 import type { Target } from "../../client/resp-client.ts";
-import { monotonicMs } from "../../io/clock.ts";
+import { monotonicMs, nowMs } from "../../io/clock.ts";
 import { DiskError, pathAndReasonOf } from "../../io/disk.ts";
 import { indexCountText, librariesText } from "../../admin/text/numbers.ts";
 import type { OperatorUi } from "../../admin/operator-ui.ts";
 import { localClockWarnings, withClocks } from "../clocks.ts";
+import { type CompletenessOptions, requireIdle, requireSupported, requireWhole } from "../completeness.ts";
 import { type Deployment, surveyDeployment } from "../deployment.ts";
 import { type KeySource, type StoredSource, warningLine } from "../model.ts";
 import { type Skipped, skippedLines } from "../omissions.ts";
@@ -32,7 +33,7 @@ import { planLines } from "./plan.ts";
 import { checkSource, type SourceCheck, sourceWarnings } from "./source-check.ts";
 import { planIndexes, requireSearch, TargetIndexes } from "../target/indexes.ts";
 
-export interface RestoreOptions {
+export interface RestoreOptions extends CompletenessOptions {
   /** A backup directory, an RDB file, a directory with AOFs, or an `s3://` URL. */
   readonly path: string;
   /** Further directories with AOFs. Default: none. */
@@ -85,6 +86,8 @@ const ONLY_FLUSHED =
   "The target has data, so it gets only what the flush removed. Other databases, other shards and functions stay as they are.";
 const OVERWRITING =
   "An overwritten key loses its later writes. To keep both values, use --keep-existing with --conflict-prefix instead.";
+const OUTDATED =
+  "The target has the keys as they were read. To restore the newer files, empty it or pass --replace.";
 const PARTIAL = `The target may have a part of the keys. To complete the restore, ${RERUN}.`;
 
 /** Rejects with an OperatorError, a DiskError or a BucketError. */
@@ -96,14 +99,21 @@ export async function restore(options: RestoreOptions, ui: OperatorUi): Promise<
   const stop = options.stop && { ...options.stop, skippedDatabases: selection.options.skippedDatabases };
   const paths = [path, ...(options.morePaths ?? [])];
   const directories = findNodeDirectories(paths);
-  // A stop point leaves out the later writes on purpose.
-  const checkUse = (): Promise<string[]> => inUseWarnings(stop === undefined ? directories : []);
+  // A stop point in the past leaves out the later writes on purpose.
+  const isStopped = stop !== undefined && !("untilSecond" in stop && stop.untilSecond * 1000 > nowMs());
+  const checkUse = async (): Promise<string[]> => {
+    const signs = await inUseWarnings(isStopped ? [] : directories);
+    requireIdle(signs, options);
+    return signs;
+  };
+  await checkUse();
   const whole = await openPaths(paths, stop, decoder, ui);
   const deployment = await withClocks(await surveyDeployment(entry));
   await decoder.adaptTo(deployment);
   const { source, check } = await chooseSource(whole, deployment, options, ui);
   const isOnlyFlushed = source !== whole;
   splitter.isFirstRead = false;
+  requireWhole(check.gaps, options);
   const { needs } = check;
   const read: ReadSource = (sink) => source.read(new SelectingSink(selection, sink));
   const measureAbsentShare = async (): Promise<number> => {
@@ -117,6 +127,7 @@ export async function restore(options: RestoreOptions, ui: OperatorUi): Promise<
   const copiedIndexes = check.indexes.copied();
   if (!check.indexes.skipsUnsupported) await requireSearch(deployment, copiedIndexes);
   const indexPlan = await planIndexes(deployment, copiedIndexes, replaces);
+  requireSupported(indexPlan.warnings, check.indexes.skipsUnsupported);
   const warnings = [
     ...sourceWarnings(check, selection),
     ...indexPlan.warnings,
@@ -158,12 +169,20 @@ export async function restore(options: RestoreOptions, ui: OperatorUi): Promise<
   const confirmedAtMs = monotonicMs();
   ui.interruptMessage = () => `The restore was interrupted. ${PARTIAL}`;
   const writer = await destination.begin();
-  const indexes = new TargetIndexes(deployment, check.indexes, replaces);
+  const indexes = new TargetIndexes(
+    deployment,
+    check.indexes,
+    replaces ? "replace" : keepsExisting ? "keep" : "refuse",
+  );
   writer.deletesExpired = !isOnlyFlushed;
   const keeping = keepsExisting ? new KeepingRestore(deployment, writer, options.conflictPrefix) : undefined;
   await load(source, needs.bytes, () => keeping?.run(read) ?? read(writer), { writer, indexes }, ui);
+  const lateUse = await checkUse().catch((error: unknown) => {
+    writer.close();
+    throw error instanceof OperatorError ? new OperatorError(`${error.message}\n${OUTDATED}`) : error;
+  });
   const skipped = { ...planned.skipped, ...writer.omissions.counts, ...indexes.omissions.counts };
-  warnings.push(...[...indexes.warnings, ...(await checkUse())].filter((each) => !warnings.includes(each)));
+  warnings.push(...[...indexes.warnings, ...lateUse].filter((each) => !warnings.includes(each)));
   // The target's clock decides which keys have expired. The first pass, not the writer, supplies the total.
   const countCheck = await destination.finish(needs.keys - writer.expiredKeys - (skipped.existingKeys ?? 0));
   ui.interruptMessage = undefined;

@@ -36,7 +36,6 @@ export class SourceCheck extends SelectingSink {
 }
 
 export const sourceWarnings = (check: SourceCheck, selection: Selection): string[] => [
-  ...(check.isUnfinished ? [UNFINISHED_SOURCE] : []),
   ...selection.matchWarnings(sum(check.keysByDatabase.values())),
   ...check.warnings,
   ...check.indexes.skipped,
@@ -57,6 +56,7 @@ export async function checkSource(
     fraction: source.fraction,
   });
   await withProgress(ui, "checking", position, () => source.read(check));
+  if (check.isUnfinished) check.gap(UNFINISHED_SOURCE);
   const search = new CollisionSearch(source, selection, check.keysByDatabase);
   await withProgress(
     ui,

@@ -50,17 +50,9 @@ export class SourceIndexes {
   readonly #catalogs = new Map<number, Catalog>();
 
   constructor(
-    public skipsUnsupported: boolean,
+    readonly skipsUnsupported: boolean,
     private readonly targetDatabase = (database: number): number => database,
   ) {}
-
-  /**
-   * Returns true if the copy continues without an index of this target database. Up to release 0.4.0, a copy left out
-   * every index that did not go to database 0, and such a command must still succeed.
-   */
-  isOptional(targetDatabase: number): boolean {
-    return this.skipsUnsupported || targetDatabase !== 0;
-  }
 
   /** Returns the indexes to create. If merged databases define one name differently, the lower database wins. */
   copied(): CopiedIndex[] {
@@ -75,7 +67,7 @@ export class SourceIndexes {
         if (other === undefined) indexes.set(indexId(index), index);
         else if (copiedText(other) !== copiedText(index)) {
           const reason = `another database that also goes to database ${index.database} defines that name differently`;
-          this.#leaveOut(namesText({ ...index, database }), reason, this.skipsUnsupported);
+          this.#leaveOut(namesText({ ...index, database }), reason);
         }
       }
     return [...indexes.values()];
@@ -110,12 +102,12 @@ export class SourceIndexes {
 
   /** An index that has become unsupported is removed, because its earlier definition gives other results. */
   unsupported({ subject, reason, indexName }: UnsupportedSearchError, database = 0): void {
-    this.#leaveOut(subject, reason, this.isOptional(this.targetDatabase(database)));
+    this.#leaveOut(subject, reason);
     if (indexName !== undefined) this.#catalogOf(database).forget(indexName, "replayed");
   }
 
-  #leaveOut(subject: string, reason: string, isAllowed: boolean): void {
-    if (!isAllowed)
+  #leaveOut(subject: string, reason: string): void {
+    if (!this.skipsUnsupported)
       throw new OperatorError(`cannot copy ${subject}: ${reason}. Pass --skip-unsupported to leave it out.`);
     this.skipped.add(`The ${subject} is left out: ${reason}.`);
   }

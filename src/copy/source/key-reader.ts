@@ -8,7 +8,7 @@ import type { Target } from "../../client/resp-client.ts";
 import { monotonicMs, pause } from "../../io/clock.ts";
 import { keyText } from "../../rdb/errors.ts";
 import type { ReplyError } from "../../resp/errors.ts";
-import type { CopiedShard, Deployment } from "../deployment.ts";
+import type { Deployment } from "../deployment.ts";
 import type { KeySink, PiecesType, SourceKey } from "../model.ts";
 import { NO_VALUES, overrideSink } from "../sinks.ts";
 import { type Steps, stepsOf, type ValueQueries } from "./live/elements.ts";
@@ -19,6 +19,7 @@ import type { Request } from "../../client/command-link.ts";
 import { bulkOf, isError, isRefusal } from "../../client/replies.ts";
 import { PlainReader } from "./plain/reader.ts";
 import { streamSteps } from "./plain/streams.ts";
+import { omitsRules, reportOmittedRules } from "./series-rules.ts";
 import { isDecodingError, isUnknownFormat, type ValueDecoder } from "./values.ts";
 
 const LARGE_VALUE_BYTES = 4_194_304;
@@ -176,7 +177,7 @@ export class KeyReader {
         item.emptiedReads = (item.emptiedReads ?? 0) + 1;
         if (item.emptiedReads < MAX_EMPTIED_READS) continue;
         item.state = "missing";
-        if (!this.options.toleratesChanges) sink.warning?.(EMPTIED_HASH);
+        if (!this.options.toleratesChanges) sink.gap?.(EMPTIED_HASH);
       }
     }
   }
@@ -190,8 +191,11 @@ export class KeyReader {
     for (const { key } of batch) requests.push([command, key], ["DUMP", key], [command, key]);
     const replies = await server.pipeline(requests);
     const elapsedMs = monotonicMs() - startedAtMs;
+    const series = batch.filter((_, i) => omitsRules(replies[3 * i + 1], this.deployment.shards[0]!));
+    const infos = series.length === 0 ? [] : await server.pipeline(series.map(({ key }) => ["TS.INFO", key]));
     this.#routes.requireOpen();
-    const decode = decodeInto(this.decoder, sink, this.deployment.shards[0]);
+    for (const [i, { key }] of series.entries()) reportOmittedRules(key, infos[i]!, sink);
+    const decode = decodeInto(this.decoder, sink);
     for (const [i, item] of batch.entries()) {
       const [before, payload, after] = [replies[3 * i], replies[3 * i + 1], replies[3 * i + 2]];
       const error = [payload, before, after].find(isError);
@@ -265,11 +269,7 @@ export class KeyReader {
 }
 
 /** Returns a function that passes a DUMP payload to the sink, or returns false if its format is unknown. */
-function decodeInto(
-  decoder: ValueDecoder,
-  sink: KeySink,
-  origin: CopiedShard | undefined,
-): (key: SourceKey, payload: Uint8Array) => boolean {
+function decodeInto(decoder: ValueDecoder, sink: KeySink): (key: SourceKey, payload: Uint8Array) => boolean {
   let isKnown: boolean;
   const checked = overrideSink(sink, {
     unsupported(key, description, server) {
@@ -280,7 +280,7 @@ function decodeInto(
   return (key, payload) => {
     isKnown = true;
     try {
-      decoder.dump(key, payload, checked, origin);
+      decoder.dump(key, payload, checked);
     } catch (error) {
       if (!isDecodingError(error)) throw error;
       return false;

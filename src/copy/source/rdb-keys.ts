@@ -118,15 +118,15 @@ export class RdbKeys {
     const { sink } = this;
     if (name === "ctime") this.createdAtSecond = /^\d{1,11}$/.test(value) ? Number(value) : undefined;
     else if (name === "aof-base" && value === "1")
-      sink.warning?.(
+      sink.gap?.(
         `${this.name} is the base file of an AOF, and lacks the writes in the AOF's incremental files. ${AOF_ADVICE}`,
       );
     else if (name === KEYDB_EXPIRY_FIELD) {
       sink.skipped?.("memberExpiries");
-      sink.warning?.(KEYDB_EXPIRIES_LOST);
+      sink.loss?.(KEYDB_EXPIRIES_LOST);
     } else if (name.startsWith("search-")) {
       sink.skipped?.("auxFields");
-      sink.warning?.("Dragonfly's search indexes are left out. Repeat FT.CREATE on the target.");
+      sink.loss?.("Dragonfly's search indexes are left out. Repeat FT.CREATE on the target.");
     } else if (name !== "keydb-subexpire-key" && !DESCRIPTIVE_AUX.test(name)) sink.skipped?.("auxFields");
   }
 

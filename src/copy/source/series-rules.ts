@@ -1,11 +1,33 @@
 // Finds the compaction rules in the RDB value of a time series. assembly/extended/series/ describes the fields.
-import { RDB_MODULE_DOUBLE, RDB_MODULE_TEXT } from "../../../assembly/rdb/format.ts";
+import { RDB_MODULE_DOUBLE, RDB_MODULE_TEXT, RDB_TYPE_MODULE } from "../../../assembly/rdb/format.ts";
+import { mayHaveRules } from "../../admin/type-support.ts";
+import { keyText } from "../../rdb/errors.ts";
+import { SERIES_TYPE } from "../../rdb/module-types.ts";
 import type { RdbCodec } from "../../rdb/sink.ts";
+import { moduleTypeName } from "../../rdb/unsupported.ts";
 import { type Parse, ValueParser } from "../../rdb/value-parser.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
+import type { RawReply } from "../../resp/reply-reader.ts";
+import type { CopiedShard } from "../deployment.ts";
+import type { KeySink } from "../model.ts";
 
-export const RULES_NOT_DUMPED =
-  "Redis leaves the compaction rules of a time series out of DUMP. If the series have rules, copy them with PSYNC or from an RDB file, or repeat TS.CREATERULE on the target.";
+/** Returns true for a DUMP payload of Redis with a time series, which never includes compaction rules. */
+export const omitsRules = (
+  payload: RawReply | undefined,
+  { product }: Pick<CopiedShard, "product">,
+): boolean =>
+  product !== "slotmesh" &&
+  payload instanceof Uint8Array &&
+  payload[0] === RDB_TYPE_MODULE &&
+  moduleTypeName(payload.subarray(1)) === SERIES_TYPE.name;
+
+/** @param info the reply to TS.INFO for a key whose payload omits the rules */
+export function reportOmittedRules(key: Uint8Array, info: RawReply, sink: KeySink): void {
+  if (mayHaveRules(info))
+    sink.loss?.(
+      `Redis leaves the compaction rules of ${keyText(key)} out of DUMP. Copy them with PSYNC or from an RDB file, or repeat TS.CREATERULE on the target.`,
+    );
+}
 
 /** The numbers from the retention to the duplicate policy. */
 const SETTING_FIELDS = 7;

@@ -46,7 +46,7 @@ import { connectServer, type Deployment, type CopiedShard } from "../deployment.
 import type { KeySink, SourceKey } from "../model.ts";
 import { rdbVersionOf } from "../rdb-versions.ts";
 import { withWholeWeights } from "./plain-digest.ts";
-import { ruleDestinations, RULES_NOT_DUMPED } from "./series-rules.ts";
+import { ruleDestinations } from "./series-rules.ts";
 import type { StreamSplitter } from "./stream-pieces.ts";
 import { ValueEngine } from "./value-engine.ts";
 import { collectionPieces, SEQUENCE_TYPES, stringPieces } from "./value-pieces.ts";
@@ -111,14 +111,8 @@ export class ValueDecoder extends ValueEngine {
     await Promise.all(shards.map(ask));
   }
 
-  /**
-   * Passes a DUMP payload to the sink, without calling `wants`. Throws an OperatorError if it is invalid.
-   * @param origin the server that has returned the payload
-   */
-  dump(key: SourceKey, payload: Uint8Array, sink: KeySink, origin?: Pick<CopiedShard, "product">): void {
-    const isSeries =
-      payload[0] === RDB_TYPE_MODULE && moduleTypeName(payload.subarray(1)) === SERIES_TYPE.name;
-    if (isSeries && origin?.product !== "slotmesh") sink.warning?.(RULES_NOT_DUMPED);
+  /** Passes a DUMP payload to the sink, without calling `wants`. Throws an OperatorError if it is invalid. */
+  dump(key: SourceKey, payload: Uint8Array, sink: KeySink): void {
     try {
       this.#dump(key, plainBytes(payload), sink);
     } catch (error) {
@@ -218,8 +212,7 @@ export class ValueDecoder extends ValueEngine {
   }
 
   #payload(key: SourceKey, type: number, blocks: readonly Uint8Array[], sink: KeySink): Uint8Array[] {
-    if (this.streamVersion < RDB_VERSION_PRODUCERS && hasProducers(type, blocks))
-      sink.warning?.(PRODUCERS_LOST);
+    if (this.streamVersion < RDB_VERSION_PRODUCERS && hasProducers(type, blocks)) sink.loss?.(PRODUCERS_LOST);
     const version = this.rdb.versionOfType(type);
     const newestVersion = STREAM_TYPES.has(type) ? this.streamVersion : RDB_VERSION;
     return version > newestVersion
@@ -255,7 +248,7 @@ export class ValueDecoder extends ValueEngine {
     }
     if (value.needed > 0 || (at < bytes.length && bytes[at] !== RDB_AUX)) throw corruptValue(key.key);
     // KeyDB appends a timestamp, which RESTORE ignores.
-    if (at < bytes.length && type !== RDB_TYPE_STRING) sink.warning?.(KEYDB_EXPIRIES_LOST);
+    if (at < bytes.length && type !== RDB_TYPE_STRING) sink.loss?.(KEYDB_EXPIRIES_LOST);
   }
 
   /** Returns the payload's RDB version. */

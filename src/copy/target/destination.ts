@@ -57,6 +57,11 @@ export function prepareDestination(
     const lines = [stateLine(state, options)];
     if (!acceptsData(options) && !state.isRerun) await requireNoOtherLibraries(masters, needs, options);
     const isGuarded = !state.marker.wasEmpty && options.allowsEviction !== true;
+    const hidden = masters.find(({ product }) => product === undefined);
+    if (isGuarded && state.keys > 0 && hidden !== undefined)
+      throw new OperatorError(
+        `${hidden.address} denies INFO, so it could evict its own keys unnoticed. Allow +info for its user, or pass --allow-eviction.`,
+      );
     const measureAbsentShare = isGuarded ? (options.measureAbsentShare ?? (async () => 0)) : undefined;
     lines.push(
       ...(await checkCapacity(masters, needs, { ...options, isEmpty: state.keys === 0, measureAbsentShare })),

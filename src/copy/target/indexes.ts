@@ -14,6 +14,7 @@ import { printableLine } from "../../resp/printable.ts";
 import type { IndexDefinition } from "../../search/definition/model.ts";
 import { synonymsMissingFrom } from "../../search/definition/synonyms.ts";
 import { aliasesIn, hasSameEntries } from "../../search/definition/words.ts";
+import { requireSupported } from "../completeness.ts";
 import { type ConnectedMaster, withMasters } from "../connected-masters.ts";
 import type { Deployment } from "../deployment.ts";
 import { databasesOf, inDatabase, indexId, type IndexName, namesText } from "../index-names.ts";
@@ -111,11 +112,11 @@ export class TargetIndexes {
   readonly #ownedAliases = new Set<string>();
   readonly #updates = new Sequence();
 
-  /** @param replaces true to replace an index that the target already has, false to keep it */
+  /** @param existing what happens to an index or an alias that the target already has */
   constructor(
     private readonly target: Deployment,
     readonly source: SourceIndexes,
-    private readonly replaces: boolean,
+    private readonly existing: "replace" | "keep" | "refuse",
   ) {}
 
   /** Makes the target reflect the source's current definitions. Deletes no keys. Rejects with an OperatorError. */
@@ -171,7 +172,8 @@ export class TargetIndexes {
     for (const name of index.definition.aliases) {
       if (before?.aliases.includes(name) === true) continue;
       const id = indexId({ ...index, name });
-      const command = this.replaces || this.#ownedAliases.has(id) ? "FT.ALIASUPDATE" : "FT.ALIASADD";
+      const command =
+        this.existing === "replace" || this.#ownedAliases.has(id) ? "FT.ALIASUPDATE" : "FT.ALIASADD";
       if (await this.#send(owner, index, `alias ${nameText(name)}`, command, name, index.name))
         this.#ownedAliases.add(id);
     }
@@ -182,10 +184,15 @@ export class TargetIndexes {
     const refusal = await owner.refusalOf(words[0]!, ...words.slice(1).map(bytesOf));
     if (refusal === undefined) return true;
     const text = `${owner.shard.address} refuses the ${subject} of the ${namesText(index)} (${refusal}).`;
-    if (!this.source.isOptional(index.database) && !/Alias (already|conflicts|does not)/.test(refusal))
-      throw new OperatorError(`${text} ${SKIP_HINT}`);
-    this.warnings.add(text);
+    if (refusal.includes("Alias does not")) return false; // the alias to delete is gone
+    this.#leaveOut(text, /Alias (already|conflicts)/.test(refusal));
     return false;
+  }
+
+  /** Throws an OperatorError unless a flag accepts the loss. @param isTaken true if the target uses the name */
+  #leaveOut(text: string, isTaken = false): void {
+    requireSupported([text], this.source.skipsUnsupported || (isTaken && this.existing === "keep"));
+    this.warnings.add(text);
   }
 
   async #updateDatabase(
@@ -207,7 +214,7 @@ export class TargetIndexes {
       this.#handled.delete(indexId(index));
     }
     if (listed.obstacle !== undefined && missing.length > 0)
-      this.warnings.add(leftOutText(missing, listed.obstacle));
+      this.#leaveOut(leftOutText(missing, listed.obstacle));
     for (const index of missing) {
       if (existing.get(index.name) === copiedText(index)) this.#keepIdentical(index);
       else if (listed.obstacle === undefined) await this.#create(owner, index, isAlias(index));
@@ -217,7 +224,7 @@ export class TargetIndexes {
 
   #keepIdentical(index: CopiedIndex): void {
     this.omissions.add("existingIndexes");
-    if (!this.replaces) return;
+    if (this.existing !== "replace") return;
     this.#owned.add(indexId(index));
     for (const name of index.definition.aliases) this.#ownedAliases.add(indexId({ ...index, name }));
   }
@@ -230,18 +237,19 @@ export class TargetIndexes {
     let refusal = await send();
     const isTaken = refusal?.includes("Index already exists") === true;
     if (isTaken && isAlias) {
-      if (!this.replaces) {
+      if (this.existing !== "replace") {
         const reason = "the target has an alias of that name. To free the name, first run FT.ALIASDEL";
-        return void this.warnings.add(leftOutText([index], reason));
+        return this.#leaveOut(leftOutText([index], reason), true);
       }
       refusal = (await owner.refusalOf("FT.ALIASDEL", bytesOf(index.name))) ?? (await send());
     } else if (isTaken) {
       // RediSearch cannot drop a TEMPORARY index without its documents, and does not show whether an index is one.
       const canReplace = owner.shard.product === "slotmesh";
-      if (!this.replaces || !canReplace) {
+      if (this.existing !== "replace" || !canReplace) {
         this.omissions.add("existingIndexes");
-        this.warnings.add(
+        this.#leaveOut(
           `The target keeps its own ${namesText(index)}, whose definition may differ.${canReplace ? " To replace it and keep its keys, first run FT.DROPINDEX with the option _FORCEKEEPDOCS." : ""}`,
+          true,
         );
         return;
       }
@@ -256,12 +264,7 @@ export class TargetIndexes {
         this.warnings.add(
           `The ${namesText(index)} was created without TEMPORARY ${idleSeconds}, so that the target does not delete the copied keys.`,
         );
-    } else if (this.source.isOptional(index.database))
-      this.warnings.add(leftOutText([index], `${owner.shard.address} refuses it (${refusal})`));
-    else
-      throw new OperatorError(
-        `${owner.shard.address} refuses the ${namesText(index)} (${refusal}). ${SKIP_HINT}`,
-      );
+    } else this.#leaveOut(leftOutText([index], `${owner.shard.address} refuses it (${refusal})`));
   }
 }
 

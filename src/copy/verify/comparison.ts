@@ -98,7 +98,7 @@ export class Comparison {
         libraries: hasLibraries(this.sides[side]) ? libraries.count(side) : undefined,
         skippedTypes: sinks[side].skippedTypes,
         skipped: sinks[side].skippedOf(this.sides[side]),
-        warnings: sinks[side].warningsOf(this.sides[side]),
+        ...sinks[side].findingsOf(this.sides[side]),
       })),
       unfinishedSides,
       listedKeys,

@@ -17,15 +17,11 @@ export interface Side {
   readonly masters?: readonly string[];
   /** The masters with their clocks. Undefined for stored data. */
   readonly shards?: readonly CopiedShard[];
-  /** True for a live deployment that is not slotmesh. */
-  readonly isForeign?: boolean;
   /** The facts that a live source reports are valid after a read. */
   readonly source: KeySource & Partial<ScanSource>;
   readonly selection: Selection;
   /** The search indexes of a live side, in their target databases. Undefined if the side denies FT._LIST. */
   readonly indexNames?: readonly LiveIndex[] | undefined;
-  /** False for a live side that cannot take the indexes of a database from 1 up. */
-  readonly indexesAnyDatabase?: boolean;
   /** All keys of a live side whose scan leaves out the keys that are not selected, if known. */
   readonly totalKeys?: number | undefined;
   /** The memory that the selected keys of a live side use, if known. */
@@ -78,8 +74,10 @@ export interface IndexDifference extends IndexName {
 
 export interface IndexComparison {
   readonly differences: readonly IndexDifference[];
-  /** What the comparison could not cover. */
+  /** What `--skip-unsupported` has left out. */
   readonly notes: readonly string[];
+  /** What the comparison could not cover. */
+  readonly gaps: readonly string[];
 }
 
 export interface SideCounts {
@@ -93,6 +91,8 @@ export interface SideCounts {
   /** Everything else that was skipped. */
   readonly skipped: Skipped;
   readonly warnings: readonly string[];
+  /** The warnings about data that the comparison could not cover. */
+  readonly gaps: readonly string[];
 }
 
 export interface Outcome {

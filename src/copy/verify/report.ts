@@ -32,7 +32,7 @@ export interface SideReport {
 }
 
 export interface VerifyReport {
-  /** True if the sides are equal. */
+  /** True if the sides are equal, and were compared in full or with `allowsPartial`. */
   readonly ok: boolean;
   readonly a: SideReport;
   readonly b: SideReport;
@@ -99,6 +99,14 @@ function matchWarnings({ selection }: Side, { A, B }: Outcome["counts"]): string
   return selection.matchWarnings(selected(A) + selected(B));
 }
 
+const isSameDeployment = ({ A, B }: Record<SideName, Side>): boolean =>
+  A.masters?.some((master) => B.masters?.includes(master)) === true;
+
+/** Returns true if equal sides prove too little, because data was not compared. */
+export const isPartial = (sides: Record<SideName, Side>, { counts, indexes }: Outcome): boolean =>
+  isSameDeployment(sides) ||
+  [counts.A.gaps, counts.B.gaps, indexes.gaps, matchWarnings(sides.A, counts)].flat().length > 0;
+
 /** Explains the marker key, and states what the comparison could not cover. */
 export function noteLines(
   sides: Record<SideName, Side>,
@@ -108,15 +116,14 @@ export function noteLines(
     (side) =>
       `${side}: The key ${MARKER_NAME} marks a restore or import that is running or was interrupted. Let it finish, or run the same command again.`,
   );
-  for (const [side, { source }] of Object.entries(sides))
-    for (const warning of [...(source.warnings ?? []), ...counts[side as SideName].warnings])
-      notes.push(`${side}: ${warning}`);
+  for (const [side, { warnings }] of Object.entries(counts))
+    for (const warning of warnings) notes.push(`${side}: ${warning}`);
   for (const [side, { expiredKeys }] of Object.entries(counts))
     if (expiredKeys > 0)
       notes.push(
         `${side}: ${count(expiredKeys, "key")} with an expiry time before or around the end of the comparison may be missing on the other side.`,
       );
-  if (sides.A.masters?.some((master) => sides.B.masters?.includes(master)))
+  if (isSameDeployment(sides))
     notes.push(
       "A and B are the same deployment. Any node of a cluster stands for all masters of that cluster.",
     );
@@ -124,21 +131,15 @@ export function noteLines(
     notes.push(
       `A server does not allow PEXPIRETIME, so expiry times within ${expiryToleranceMs / 1000} s count as equal.`,
     );
-  return [...notes, ...indexes.notes, ...matchWarnings(sides.A, counts)];
+  return [...notes, ...indexes.notes, ...indexes.gaps, ...matchWarnings(sides.A, counts)];
 }
 
-export function verdictLine({ A, B }: Record<SideName, Side>, outcome: Outcome): string {
-  const isPartial = [A, B].some(({ source }) => (source.warnings?.size ?? 0) > 0);
-  const hasProxy = [A, B].some(({ shards }) => shards?.[0]?.proxyRemedy !== undefined);
-  if (isEqual(outcome) && matchWarnings(A, outcome.counts).length > 0) return "Nothing was compared.";
+export function verdictLine(sides: Record<SideName, Side>, outcome: Outcome, isAccepted: boolean): string {
+  if (isEqual(outcome) && !isAccepted)
+    return "No difference was found, but the comparison is partial. To accept the limits above, pass --allow-partial.";
   const hasWarnings = Object.values(outcome.counts).some(({ warnings }) => warnings.length > 0);
-  const limit =
-    isPartial && !hasProxy
-      ? ", as far as the users may read them"
-      : isPartial || hasWarnings
-        ? ", within the limits above"
-        : "";
-  if (isEqual(outcome)) return `A and B are equal${limit}.`;
+  if (isEqual(outcome))
+    return `A and B are equal${hasWarnings || isPartial(sides, outcome) ? ", within the limits above" : ""}.`;
   const { differingKeys, isCountExact, listedKeys, libraries, indexes } = outcome;
   const subjects = [
     ...(differingKeys > 0 ? [`${isCountExact ? "" : "at least "}${count(differingKeys, "key")}`] : []),

@@ -3,7 +3,7 @@ import type { SourceKey } from "../model.ts";
 import { nonZero, type Skipped } from "../omissions.ts";
 import { SelectingSink, type Selection } from "../selection.ts";
 import type { DigestSink } from "./digest-sink.ts";
-import type { Side } from "./model.ts";
+import type { Side, SideCounts } from "./model.ts";
 
 const HIDDEN_CLOCK =
   "The clock could not be read, so the keys and fields that count as expired may be alive. Allow INFO or TIME.";
@@ -33,9 +33,10 @@ export class SideSink extends SelectingSink {
     return nonZero({ unselectedKeys: this.unselectedKeys + unlistedKeys, expiredFields, ...counts });
   }
 
-  warningsOf({ shards = [] }: Side): string[] {
+  findingsOf({ shards = [], source }: Side): Pick<SideCounts, "warnings" | "gaps"> {
     const hasSkipped = this.digests.expiredKeys + this.digests.expiredFields > 0;
-    const isDoubtful = hasSkipped && shards.some(({ clock }) => clock === undefined);
-    return isDoubtful ? [...this.warnings, HIDDEN_CLOCK] : [...this.warnings];
+    if (hasSkipped && shards.some(({ clock }) => clock === undefined)) this.gap(HIDDEN_CLOCK);
+    for (const denial of source.warnings ?? []) this.gap(denial);
+    return { warnings: [...this.warnings], gaps: [...this.gaps] };
   }
 }

@@ -14,7 +14,7 @@ import type { StopPoint } from "../source/stored/aof/cut.ts";
 import { openPaths } from "../source/stored/open.ts";
 import type { ValueDecoder } from "../source/values.ts";
 import type { Side } from "./model.ts";
-import { canIndexAnyDatabase, readIndexes } from "../source/live/indexes.ts";
+import { mayHaveIndexes, readIndexes } from "../source/live/indexes.ts";
 
 const KEYS_PER_READ = 1000;
 
@@ -35,18 +35,17 @@ export async function openSide(
     return { description: source.description, source, selection };
   }
   const deployment = await withClocks(await surveyDeployment(place.server, { allowsUnassigned: true }));
-  const [indexes, indexesAnyDatabase] = selection.includesLibraries
-    ? await withLiveMasters(deployment, ({ all }) =>
-        Promise.all([readIndexes(all), canIndexAnyDatabase(all[0]!)]),
+  const indexes = selection.includesLibraries
+    ? await withLiveMasters(
+        deployment,
+        async ({ all }) => (await readIndexes(all)) ?? ((await mayHaveIndexes(all[0]!)) ? undefined : []),
       )
-    : [[], false];
+    : [];
   return {
     description: deploymentText(deployment),
     masters: deployment.shards.map(({ nodeId, address }) => nodeId ?? address),
     shards: deployment.shards,
-    isForeign: deployment.shards.some(({ product }) => product !== "slotmesh"),
     indexNames: indexes && selection.targetIndexes(indexes),
-    indexesAnyDatabase,
     source: scanSource(deployment, decoder, selection),
     selection,
     datasetBytes: selection.includesAllKeys ? await readDatasetBytes(deployment) : 0,

@@ -2,6 +2,7 @@
 import { monotonicMs, nowMs } from "../../io/clock.ts";
 import type { OperatorUi } from "../../admin/operator-ui.ts";
 import { CLOCK_STEP_MS, earliestClock, ExpiryShift } from "../clocks.ts";
+import type { CompletenessOptions } from "../completeness.ts";
 import { surveyDeployment } from "../deployment.ts";
 import type { Selection } from "../selection.ts";
 import { findNodeDirectories, inUseWarnings } from "../source/stored/node-directory.ts";
@@ -15,7 +16,7 @@ import { openSide, type Place, selectionOfB } from "./sides.ts";
 export const DEFAULT_LIMIT = 100;
 export const MAX_LIMIT = 100_000;
 
-export interface VerifyOptions {
+export interface VerifyOptions extends Pick<CompletenessOptions, "allowsPartial"> {
   /** Selects the keys of both sides, and maps the databases of side A. */
   readonly selection: Selection;
   /** The number of differing keys to list. Default: 100. */
@@ -26,7 +27,7 @@ export interface VerifyOptions {
 export async function verify(
   a: Place,
   b: Place,
-  { selection, limit = DEFAULT_LIMIT }: VerifyOptions,
+  { selection, limit = DEFAULT_LIMIT, allowsPartial = false }: VerifyOptions,
   ui: OperatorUi,
 ): Promise<report.VerifyReport> {
   const startedAtMs = monotonicMs();
@@ -51,9 +52,10 @@ export async function verify(
   const notes = [...clockNotes, ...report.noteLines(sides, outcome), ...(await inUseWarnings(directories))];
   for (const line of [...report.countLines(outcome), ...report.differenceLines(outcome), ...notes])
     ui.printLine(line);
-  ui.printLine(report.verdictLine(sides, outcome));
+  const isAccepted = allowsPartial || !report.isPartial(sides, outcome);
+  ui.printLine(report.verdictLine(sides, outcome, isAccepted));
   return {
-    ok: report.isEqual(outcome),
+    ok: report.isEqual(outcome) && isAccepted,
     a: report.sideReport(sides.A.description, outcome.counts.A),
     b: report.sideReport(sides.B.description, outcome.counts.B),
     differingKeys: outcome.differingKeys,

@@ -8,7 +8,7 @@ import { takeBackup } from "../../support/copy/backups.ts";
 import { mustRunCli, reportOf, runCli } from "../../support/copy/cli.ts";
 import { startDeployment, type TestDeployment } from "../../support/copy/deployments.ts";
 import { RecordingUi } from "../../support/copy/operator-ui.ts";
-import { asUser, Following, READ_ONLY_RULES, runImport } from "../../support/copy/imports.ts";
+import { asUser, Following, READ_ONLY_RULES, runImport, WITHOUT_INFO } from "../../support/copy/imports.ts";
 import { restoreFile, saveRdb } from "../../support/copy/rdb-files.ts";
 import { wrongClock } from "../../support/copy/wrong-clock.ts";
 import { variants } from "../../support/repetitions.ts";
@@ -84,13 +84,18 @@ test("verify accepts equal expiry times on different clocks, with a note", async
 
 test.each([READ_ONLY_RULES, "~* +@all -pexpiretime"])("the clock is found for the user %s", async (rules) => {
   await write(late, "");
-  await runImport(late, exact, { ...(await asUser(late, rules)), method: "scan" });
+  await runImport(late, exact, { ...(await asUser(late, rules)), ...WITHOUT_INFO, method: "scan" });
   expect(await remainingHours(exact, "")).toEqual([1, 1, 1]);
 });
 
-test("keys that are dropped while a clock is hidden are counted, with a warning", async () => {
+test("keys that are dropped while a clock is hidden are counted, and need --allow-partial", async () => {
   await write(late, "");
-  const report = await runImport(late, exact, await asUser(late, "+psync +replconf +cluster|nodes"));
+  const user = await asUser(late, "+psync +replconf +cluster|nodes");
+  await expect(runImport(late, exact, { ...user, allowsLiveSource: true })).rejects.toThrow(
+    "--allow-partial",
+  );
+  await exact.empty();
+  const report = await runImport(late, exact, { ...user, ...WITHOUT_INFO });
   expect(report).toMatchObject({
     expiredKeys: 2,
     skipped: { expiredFields: 1 },

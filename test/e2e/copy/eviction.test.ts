@@ -198,10 +198,13 @@ test("allowed evictions leave no part of a hash whose fields expire", async () =
   expect(await target.onMasters("HLEN", "hash")).toEqual([0]);
 });
 
-test("import --follow warns that allowed evictions can leave partial values", async () => {
+test("import --follow with allowed evictions needs --allow-partial, because they can leave partial values", async () => {
   const target = await startDeployment(scope, { product: "redis-7.0" });
   await source.empty();
-  const following = new Following(source, target, { allowsEviction: true });
+  await expect(new Following(source, target, { allowsEviction: true }).copied()).rejects.toThrow(
+    "--allow-partial",
+  );
+  const following = new Following(source, target, { allowsEviction: true, allowsPartial: true });
   await following.copied();
   expect((await following.finish()).warnings).toEqual([expect.stringContaining("creates a partial value")]);
 });

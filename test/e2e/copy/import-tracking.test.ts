@@ -97,8 +97,9 @@ test.each([["FLUSHDB"], ["SWAPDB 0 1"]])("%s on the source is followed with --pr
   expect(await differences(redis, single)).toEqual([]);
 });
 
-test("a read-only user can follow into a new database", async () => {
-  const following = await follow(redis, single, READ_ONLY_RULES);
+test("a read-only user can follow into a new database, but needs INFO", async () => {
+  await expect(follow(redis, single, `${MANAGED_RULES} -info`)).rejects.toThrow(/SWAPDB.*Allow \+info/);
+  const following = await follow(redis, single, `${READ_ONLY_RULES} +info`);
   await redis.clientOf(7).must("SET", "a", 1);
   await following.finish();
   expect(await differences(redis, single)).toEqual([]);

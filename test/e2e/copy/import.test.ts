@@ -14,7 +14,14 @@ import {
   type TestDeployment,
 } from "../../support/copy/deployments.ts";
 import { RecordingUi } from "../../support/copy/operator-ui.ts";
-import { asUser, MANAGED_RULES, READ_ONLY_RULES, runImport } from "../../support/copy/imports.ts";
+import {
+  asUser,
+  MANAGED_RULES,
+  READ_ONLY_RULES,
+  runImport,
+  WITHOUT_INFO,
+} from "../../support/copy/imports.ts";
+import { freePort } from "../../support/ports.ts";
 import { IS_LONG_RUN, variants } from "../../support/repetitions.ts";
 import { tempDir } from "../../support/temp.ts";
 import { TestCa } from "../../support/tls.ts";
@@ -92,14 +99,33 @@ test("PSYNC is the default, and every database keeps its number", async () => {
   expect(await differences(redis, single)).toEqual([]);
 });
 
-test("a read-only user finds all databases, and is warned about functions", async () => {
+test("a read-only user finds all databases, and needs flags for what it cannot see", async () => {
   await fillDeployment(redis, { copies: 1, hasLargeValues: false });
   await redis.clientOf(15).must("SET", "in database 15", 1);
   const ui = new RecordingUi();
-  await runImport(redis, single, await asUser(redis, READ_ONLY_RULES), ui);
+  const user = await asUser(redis, READ_ONLY_RULES);
+  await expect(runImport(redis, single, user)).rejects.toThrow(/Function libraries.*--allow-partial/s);
+  await expect(runImport(redis, single, { ...user, allowsPartial: true })).rejects.toThrow(
+    /Allow \+info.*--allow-live-source/s,
+  );
+  expect(await single.keyCount()).toBe(0);
+  await runImport(redis, single, { ...user, ...WITHOUT_INFO }, ui);
   expect(ui.lines[0]).toContain("because the source refuses PSYNC");
   expect(ui.lines[0]).toContain("Function libraries are left out");
   expect(await differences(redis, single, { ignoresFunctions: true })).toEqual([]);
+});
+
+test("a denied FUNCTION LIST is harmless only if INFO shows that there is no library", async () => {
+  const user = await asUser(redis, `${READ_ONLY_RULES} +info`);
+  expect(await runImport(redis, single, user)).toMatchObject({ warnings: [] });
+  await redis.onMasters("FUNCTION", "LOAD", LIBRARIES[0]);
+  await expect(runImport(redis, single, user)).rejects.toThrow("denies FUNCTION LIST");
+});
+
+test("a replica without a link to its master is refused", async () => {
+  const replica = await startDeployment(scope, { product: "redis-7.0" });
+  await replica.client.must("REPLICAOF", "127.0.0.1", await freePort());
+  await expect(runImport(replica, single, { method: "scan" })).rejects.toThrow("may be outdated");
 });
 
 test("a key that the user may not read stops the import, unless --match leaves it out", async () => {
@@ -228,7 +254,7 @@ test("an import does not overwrite a source that hides its identity", async () =
   const config = ["CLIENT", "FUNCTION"].map((name) => `rename-command ${name} ""`);
   const hidden = await startDeployment(scope, { product: "redis-7.0", config });
   await hidden.client.must("RPUSH", "list", 1, 2, 3);
-  const user = await asUser(hidden, "~* +@all -info");
+  const user = { ...(await asUser(hidden, "~* +@all -info")), ...WITHOUT_INFO };
   const target = { ...hidden.target, host: "localhost" };
   await expect(runImport(hidden, hidden, { ...user, target, replaces: true })).rejects.toThrow(
     "lead to the same data",
@@ -248,15 +274,47 @@ test("a snapshot of the source is not mistaken for a write", async () => {
   expect((await runImport(redis, single, { method: "scan" }, saving)).countCheck.result).toBe("equal");
 });
 
-test("the count check reports a source that changed meanwhile", async () => {
+test.each([
+  ["gains a key", "psync", ["SET b 1"]],
+  ["changes a value", "scan", ["SET a 2"]],
+  ["changes a value and then saves", "psync", ["SET a 2", "SAVE"]],
+] as const)("an import fails if the source %s meanwhile, and can run again", async (_, method, lines) => {
+  for (const [source, target] of [
+    [redis, single],
+    [single, redis],
+  ] as const) {
+    await Promise.all([source.empty(), target.empty()]);
+    await source.client.must("SET", "a", 1);
+    const writing = afterCopy(() => lines.forEach((line) => runNow(source, ...line.split(" "))));
+    await expect(runImport(source, target, { method }, writing)).rejects.toThrow(
+      /--follow.*--allow-live-source/s,
+    );
+    expect((await runImport(source, target, { method })).countCheck.result).toBe("equal");
+    expect(await differences(source, target)).toEqual([]);
+  }
+});
+
+test("--allow-live-source accepts a source that changes, and the count check does not pass", async () => {
   await redis.client.must("SET", "a", 1);
-  const report = await runImport(
-    redis,
-    single,
-    { method: "scan" },
-    afterCopy(() => runNow(redis, "SET", "b", "1")),
-  );
+  const ui = new RecordingUi();
+  const printLine = ui.printLine.bind(ui);
+  ui.printLine = (line) => {
+    if (line.startsWith("Imported")) runNow(redis, "SET", "b", "1");
+    printLine(line);
+  };
+  const report = await runImport(redis, single, { allowsLiveSource: true }, ui);
   expect(report.countCheck).toEqual({ sourceKeys: 2, targetKeys: 1, result: "source-changed" });
+  expect(ui.text).toContain("Count check inconclusive");
+  expect(ui.text).not.toContain("passed");
+});
+
+test("a target with keys that denies INFO needs --allow-eviction", async () => {
+  await single.client.must("SET", "own", 1);
+  const { source: target } = await asUser(single, "~* +@all -info");
+  await expect(runImport(redis, single, { target, replaces: true })).rejects.toThrow(
+    "evict its own keys unnoticed",
+  );
+  await runImport(redis, single, { target, replaces: true, allowsEviction: true });
 });
 
 test("the command uses TLS and another user on each side, and prints JSON", async () => {
@@ -289,11 +347,12 @@ test("the command uses TLS and another user on each side, and prints JSON", asyn
   expect(await differences(from.server, to.server)).toEqual([]);
 });
 
-test("a pattern that selects no key and an unfinished source are warnings", async () => {
+test("a pattern that selects no key is a warning, and an unfinished source needs --allow-partial", async () => {
   await single.client.must("SET", MARKER_NAME, "any");
   const ui = new RecordingUi();
   const selection = new Selection({ match: Buffer.from("nope*"), skippedDatabases: new Set([2]) });
-  const { warnings } = await runImport(single, cluster, { selection }, ui);
+  await expect(runImport(single, cluster, { selection })).rejects.toThrow(UNFINISHED_SOURCE);
+  const { warnings } = await runImport(single, cluster, { selection, allowsPartial: true }, ui);
   expect(warnings).toEqual([expect.stringContaining("selects no key"), UNFINISHED_SOURCE]);
   expect(ui.lines[0]).toMatch(/Databases: 2 is skipped.*selects no key/s);
 });

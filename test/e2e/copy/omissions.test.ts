@@ -1,6 +1,6 @@
 // Tests that the copy commands read, count or name everything that they are given.
 import { beforeEach, expect, test } from "bun:test";
-import { readFileSync, writeFileSync } from "node:fs";
+import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { Selection } from "../../../src/copy/selection.ts";
@@ -37,18 +37,27 @@ const rdbOf = (header: string, ...records: number[][]): Buffer =>
   Buffer.concat([Buffer.from(header), Buffer.from(records.flat()), Buffer.of(255), Buffer.alloc(8)]);
 const aux = (name: string, value: string): number[] => [250, ...text(name), ...text(value)];
 const entry = (type: number, key: string): number[] => [type, ...text(key), ...text("v")];
-const verifyFile = (path: string, ui = new RecordingUi()): ReturnType<typeof verify> =>
-  verify({ path }, { server: target.target }, { selection: new Selection() }, ui);
+const verifyFile = (
+  path: string,
+  ui = new RecordingUi(),
+  skipsUnsupported = false,
+): ReturnType<typeof verify> =>
+  verify({ path }, { server: target.target }, { selection: new Selection({ skipsUnsupported }) }, ui);
 
 test("a single file of an AOF is not taken for the whole AOF", async () => {
   await redis.client.must("SET", "k", 1);
-  const aof = join(redis.masters[0]!.dir, "appendonlydir");
+  const aof = join(tempDir(scope), "appendonlydir");
+  cpSync(join(redis.masters[0]!.dir, "appendonlydir"), aof, { recursive: true });
   const increment = join(aof, "appendonly.aof.1.incr.aof");
   expect(await failureOf(restoreFile(increment, target))).toMatch(/a part of an AOF.*name the directory/);
   const base = join(aof, "appendonly.aof.1.base.rdb");
   const warning = expect.stringContaining("is the base file of an AOF");
-  expect(await restoreFile(base, target)).toMatchObject({ ok: true, warnings: [warning] });
-  expect(await verifyFile(base)).toMatchObject({ notes: [warning] });
+  expect(await failureOf(restoreFile(base, target))).toMatch(/base file.*--allow-partial/s);
+  expect(await restoreFile(base, target, { allowsPartial: true })).toMatchObject({
+    ok: true,
+    warnings: [warning],
+  });
+  expect(await verifyFile(base)).toMatchObject({ ok: false, notes: [warning] });
 });
 
 test("KeyDB's member expiries, empty collections and foreign AUX fields are counted and shown", async () => {
@@ -62,13 +71,14 @@ test("KeyDB's member expiries, empty collections and foreign AUX fields are coun
   const skipped = { memberExpiries: 1, emptyKeys: 1, auxFields: 2 };
   const warning = expect.stringContaining("EXPIREMEMBER");
   const ui = new RecordingUi();
-  expect(await restoreFile(path, target, {}, ui)).toMatchObject({
+  expect(await failureOf(restoreFile(path, target))).toMatch(/EXPIREMEMBER.*--skip-unsupported/s);
+  expect(await restoreFile(path, target, { skipsUnsupported: true }, ui)).toMatchObject({
     keys: 1,
     skipped,
     warnings: [warning],
   });
   expect(ui.text).toContain("Skipped 1 KeyDB expiry time of a field or member.");
-  expect(await verifyFile(path, ui)).toMatchObject({ ok: true, a: { skipped }, notes: [warning] });
+  expect(await verifyFile(path, ui, true)).toMatchObject({ ok: true, a: { skipped }, notes: [warning] });
   expect(ui.lines.at(-1)).toBe("A and B are equal, within the limits above.");
 });
 
@@ -96,10 +106,11 @@ test("every command counts what the selection leaves out", async () => {
   expect([a.skipped, b.skipped]).toEqual([{ unselectedKeys: 2 }, {}]);
 });
 
-test("a scan warns if the source has indexes that the user may not list", async () => {
+test("a scan needs --allow-partial if the source has indexes that the user may not list", async () => {
   await source.onMasters("FT.CREATE", "i", "SCHEMA", "n", "NUMERIC");
   const options = { ...(await asUser(source, "~* +@all -ft._list")), method: "scan" } as const;
-  expect((await runImport(source, target, options)).warnings).toEqual([
+  expect(await failureOf(runImport(source, target, options))).toContain("--allow-partial");
+  expect((await runImport(source, target, { ...options, allowsPartial: true })).warnings).toEqual([
     expect.stringContaining("Search indexes are left out"),
   ]);
 });
@@ -164,7 +175,11 @@ test("a manifest may have a byte order mark, and a file that it does not list is
   for (const encoding of ["utf8", "utf16le"] as const) {
     writeFileSync(join(path, "manifest.json"), `\ufeff${manifest}`, encoding);
     const warnings = [expect.stringContaining("shard-2.rdb is not read")];
-    expect(await restoreFile(path, target, { replaces: true })).toMatchObject({ keys: 1, warnings });
+    expect(await failureOf(restoreFile(path, target))).toContain("shard-2.rdb is not read");
+    expect(await restoreFile(path, target, { replaces: true, allowsPartial: true })).toMatchObject({
+      keys: 1,
+      warnings,
+    });
   }
 });
 
@@ -240,15 +255,19 @@ test("verify counts the hash fields that have expired", async () => {
 });
 
 test.if(hasProduct("redis"))(
-  "a stream with idempotent producers gets a warning if the target cannot keep them",
+  "a stream with idempotent producers needs --skip-unsupported if the target cannot keep them",
   async () => {
     const newer = await startDeployment(scope, { product: "redis" });
     await newer.client.must("XADD", "s", "*", "f", 1);
     expect((await runImport(newer, redis)).warnings).toEqual([]);
     await newer.client.must("XADD", "s", "IDMP", "producer", "first", "*", "f", 2);
     const warnings = [expect.stringContaining("idempotent producers")];
-    for (const method of ["psync", "scan"] as const)
-      expect(await runImport(newer, redis, { method, replaces: true })).toMatchObject({ warnings });
+    const selection = new Selection({ skipsUnsupported: true });
+    for (const method of ["psync", "scan"] as const) {
+      await redis.empty();
+      expect(await failureOf(runImport(newer, redis, { method }))).toContain("idempotent producers");
+      expect(await runImport(newer, redis, { method, selection })).toMatchObject({ warnings });
+    }
   },
 );
 

@@ -18,14 +18,17 @@ import { tempDir } from "../../support/temp.ts";
 const scope = fileScope();
 const target = await startDeployment(scope, { masters: 1, flags: { "cluster-pinned-databases": "yes" } });
 const OPTIONS = { mappedDatabases: new Map([[0, 1]]), replaces: true };
+const LIVE = { ...OPTIONS, allowsLiveSource: true };
 const newOptions = async () => ({ dir: tempDir(scope), port: await freePort() });
 
-test("the plan and the result name an application that has the directory open", async () => {
+test("a directory that an application has open needs --allow-live-source", async () => {
   const options = await newOptions();
   const server = await openServer(options);
   await server.command("SET", "key", "value");
   const ui = new RecordingUi();
-  const { warnings } = await restoreFile(options.dir, target, OPTIONS, ui);
+  await expect(restoreFile(options.dir, target, OPTIONS)).rejects.toThrow(/is in use.*--allow-live-source/s);
+  expect(await target.keyCount()).toBe(0);
+  const { warnings } = await restoreFile(options.dir, target, LIVE, ui);
   expect(warnings).toEqual([
     expect.stringMatching(
       new RegExp(`is in use by process ${process.pid}.*import --follow with ${options.dir}`),
@@ -36,7 +39,7 @@ test("the plan and the result name an application that has the directory open", 
     `Warning: ${warnings[0]}`,
   ]);
   await server.command("SAVE");
-  expect((await restoreFile(join(options.dir, "dump.rdb"), target, OPTIONS)).warnings).toEqual(warnings);
+  expect((await restoreFile(join(options.dir, "dump.rdb"), target, LIVE)).warnings).toEqual(warnings);
   await server.close();
   expect((await restoreFile(options.dir, target, OPTIONS)).warnings).toEqual([]);
 
@@ -45,9 +48,11 @@ test("the plan and the result name an application that has the directory open", 
     await job.command("SET", "late", "value");
     return true;
   });
-  expect((await restoreFile(options.dir, target, OPTIONS, writeAfterPlan)).warnings).toEqual([
-    expect.stringContaining("has changed since it was read"),
-  ]);
+  await expect(restoreFile(options.dir, target, OPTIONS, writeAfterPlan)).rejects.toThrow(
+    "has changed since it was read",
+  );
+  await restoreFile(options.dir, target, OPTIONS);
+  expect(await target.clientOf(1).must("GET", "late")).toBe("value");
 });
 
 test.skipIf(process.platform !== "linux").each(["slotmesh", "redis-7.0"] as const)(
@@ -56,7 +61,16 @@ test.skipIf(process.platform !== "linux").each(["slotmesh", "redis-7.0"] as cons
     const source = await startDeployment(scope, { product, flags: { appendonly: "yes" } });
     const { dir, child } = source.masters[0]!;
     const inUse = [expect.stringContaining(`is in use by process ${child.pid}`)];
-    expect((await restoreFile(join(dir, "appendonlydir"), target, OPTIONS)).warnings).toEqual(inUse);
+    const { code, output } = await runCli([
+      "restore",
+      dir,
+      target.address,
+      "--until",
+      "2999-01-01T00:00Z",
+      "--yes",
+    ]);
+    expect([code, output]).toEqual([1, ...inUse]);
+    expect((await restoreFile(join(dir, "appendonlydir"), target, LIVE)).warnings).toEqual(inUse);
     const { notes } = await verify(
       { path: dir },
       { server: source.target },

@@ -16,7 +16,7 @@ import { failureOf, readStrings, takeBackup } from "../../support/copy/backups.t
 import { differences, readContents } from "../../support/copy/compare.ts";
 import { fillDeployment } from "../../support/copy/data.ts";
 import { hasProduct, startDeployment, type TestDeployment } from "../../support/copy/deployments.ts";
-import { asUser, Following, READ_ONLY_RULES, runImport } from "../../support/copy/imports.ts";
+import { asUser, Following, READ_ONLY_RULES, runImport, WITHOUT_INFO } from "../../support/copy/imports.ts";
 import { RecordingUi } from "../../support/copy/operator-ui.ts";
 import { RandomWrites } from "../../support/copy/random-writes.ts";
 import { eventually } from "../../support/eventually.ts";
@@ -137,7 +137,10 @@ test("a backup by release 0.2.0, which counts the keys by their hash slots, is r
 
 test("users who may not run INFO copy every key", async () => {
   await fill(cluster);
-  await runImport(cluster, single, await asUser(cluster, `${READ_ONLY_RULES} +cluster|nodes +function|list`));
+  await runImport(cluster, single, {
+    ...(await asUser(cluster, `${READ_ONLY_RULES} +cluster|nodes +function|list`)),
+    ...WITHOUT_INFO,
+  });
   expect(await differences(cluster, single)).toEqual([]);
   const path = await backUp(cluster, (await asUser(cluster, "+psync +replconf +cluster|nodes")).source);
   await cluster.empty();
@@ -146,19 +149,11 @@ test("users who may not run INFO copy every key", async () => {
   expect(await differences(single, cluster)).toEqual([]);
 });
 
-test("a write to a hidden database deletes no key that only the target has", async () => {
+test("--follow refuses a source with hidden databases, whose writes could delete the target's own keys", async () => {
   await single.client.must("SET", "b", "own");
-  await cluster.client.must("MSET", "{a}kept", 1, "{a}scanned", 1);
   const user = await asUser(cluster, `${READ_ONLY_RULES} +cluster|nodes -select`);
-  const following = new Following(cluster, single, { ...user, method: "scan", replaces: true });
-  await following.copied();
-  await cluster.clientOf(1).must("SET", "b", "hidden");
-  await cluster.client.must("SET", "{a}tracked", 1);
-  await eventually(async () => (await single.client.must("GET", "{a}tracked")) === "1");
-  await cluster.client.must("DEL", "{a}scanned", "{a}tracked");
-  await following.finish();
-  const values = await single.client.must("MGET", "b", "{a}kept", "{a}scanned", "{a}tracked");
-  expect(values).toEqual(["own", "1", null, null]);
+  const following = new Following(cluster, single, { ...user, replaces: true, allowsPartial: true });
+  expect(await failureOf(following.copied())).toContain("it could delete them");
 });
 
 test("a replica without the directive does not hinder users who may not run INFO", async () => {
@@ -174,7 +169,7 @@ test("a replica without the directive does not hinder users who may not run INFO
   await single.client.must("SET", "a", 1);
   const { source: entry } = await asUser(mixed, "~* +@all -info");
   expect((await restoreTo(mixed, await backUp(single), { entry })).ok).toBe(true);
-  await runImport(mixed, redis, { source: entry, method: "scan" });
+  await runImport(mixed, redis, { source: entry, method: "scan", ...WITHOUT_INFO });
   expect(await differences(single, redis)).toEqual([]);
 });
 
@@ -304,7 +299,7 @@ test("the AOFs restore a database that has moved, also before a flush", async ()
   await cluster.clientOf(1).must("MSET", "a", "old", "b", "old");
   await whileMoved(async () => {
     await cluster.clientOf(1).must("RENAME", "a", "renamed");
-    expect((await restoreTo(single, path!, { morePaths })).ok).toBe(true);
+    expect((await restoreTo(single, path!, { morePaths, allowsLiveSource: true })).ok).toBe(true);
     expect(await differences(cluster, single, options)).toEqual([]);
     await cluster.onMasters("FLUSHALL");
     await undoFlush(cluster);
@@ -354,10 +349,11 @@ test("an import between two proxies tells the pinned databases of one owner apar
   };
   const [source, same, neighbour] = [await confinedTo(1), await confinedTo(1), await confinedTo(4)];
   await cluster.clientOf(1).must("RPUSH", "list", 1, 2);
-  await expect(runImport(cluster, cluster, { source, target: same, replaces: true })).rejects.toThrow(
-    /the same (server|data)/,
-  );
-  await runImport(cluster, cluster, { source, target: neighbour });
+  await expect(
+    runImport(cluster, cluster, { source, target: same, replaces: true, allowsPartial: true }),
+  ).rejects.toThrow(/the same (server|data)/);
+  // The import's own writes change the server behind the source.
+  await runImport(cluster, cluster, { source, target: neighbour, ...WITHOUT_INFO });
   for (const database of [1, 4])
     expect(await cluster.clientOf(database).must("LRANGE", "list", 0, -1)).toEqual(["1", "2"]);
 });

@@ -13,14 +13,16 @@ const [node, server] = [`127.0.0.1:${cluster.target.port}`, `127.0.0.1:${single.
 const proxy = `127.0.0.1:${(await startInProcessProxy(scope, { cluster: [node], fan_out: true })).port}`;
 const client = await single.masters[0]!.connect();
 await client.must("FUNCTION", "LOAD", "#!lua name=lib\nredis.register_function('f', function() end)");
+await cluster.onMasters("FUNCTION", "LOAD", "#!lua name=own\nredis.register_function('g', function() end)");
 const backup = tempDir(scope);
 await takeBackup(single.target, backup);
 const importFromProxy = ["import", `redis://${proxy}`, server, "--replace", "--yes"];
 
 test.each([
-  ["verify", 0, ["verify", node, proxy]],
+  ["verify", 1, ["verify", node, proxy]],
   ["backup", 1, ["backup", proxy, tempDir(scope)]],
-  ["import", 0, importFromProxy],
+  ["import", 1, importFromProxy],
+  ["import --allow-partial", 0, [...importFromProxy, "--allow-partial"]],
   ["import --follow", 1, [...importFromProxy, "--follow"]],
   ["import --method psync", 1, [...importFromProxy, "--method", "psync"]],
   ["import of a library", 1, ["import", `redis://${server}`, proxy, "--yes"]],
@@ -45,5 +47,5 @@ test("verify recommends no permission for a pool of standalone servers", async (
   const { port } = await startInProcessProxy(scope, { servers: [`${server}:1`] });
   const { output } = await runCli(["verify", server, `127.0.0.1:${port}`]);
   expect(output).toContain("is a proxy");
-  expect(output).not.toMatch(/allow|grant/i);
+  expect(output).not.toMatch(/allow |grant/i);
 });

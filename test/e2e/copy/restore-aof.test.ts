@@ -9,6 +9,7 @@ import { mustRunCli, reportOf } from "../../support/copy/cli.ts";
 import { differences, readContents } from "../../support/copy/compare.ts";
 import { fillDeployment } from "../../support/copy/data.ts";
 import { hasProduct, startDeployment, type TestDeployment } from "../../support/copy/deployments.ts";
+import { restoreFile } from "../../support/copy/rdb-files.ts";
 import { eventually } from "../../support/eventually.ts";
 import { slotOf, tagsFor } from "../../support/load/slots.ts";
 import { migrateAtomically } from "../../support/migration/atomic-migration.ts";
@@ -64,6 +65,8 @@ test("one command undoes a FLUSHALL on three shards, alone or in a transaction o
   for (const [i, { dir }] of cluster.servers.toReversed().entries())
     symlinkSync(dir, join(data, `node-${i}`));
   const before = incrementsOf(cluster);
+  const oneShard = restoreFile(cluster.masters[0]!.dir, target, { allowsLiveSource: true });
+  expect(await failureOf(oneShard)).toMatch(/lacks the AOFs for 10,92\d slots.*--allow-partial/s);
   const args = [data, target.address, "--before-flush"];
   const result = await mustRunCli(["restore", ...args, "--yes", "--json"], { env: { TMPDIR: temporary } });
   expect(reportOf(result)).toMatchObject({ ok: true, indexes: 2, libraries: 2, warnings: [] });

@@ -63,12 +63,16 @@ test("a pattern that selects no key is a warning", async () => {
   expect(warnings).toEqual([expect.stringContaining("selects no key")]);
 });
 
-test("a backup of an unfinished copy warns, and so does its restore", async () => {
+test("a backup of an unfinished copy warns, and its restore needs --allow-partial", async () => {
   await single.client.must("SET", MARKER_NAME, "any");
   const options = { entry: single.target, directory: tempDir(scope), decoder: new ValueDecoder() };
   const warnings = [UNFINISHED_SOURCE];
   expect(await backUp(options, new RecordingUi())).toMatchObject({ warnings });
-  expect(await restoreFile(options.directory, cluster)).toMatchObject({ warnings, unselectedKeys: 0 });
+  await expectRefusal(restoreFile(options.directory, cluster), UNFINISHED_SOURCE);
+  expect(await restoreFile(options.directory, cluster, { allowsPartial: true })).toMatchObject({
+    warnings,
+    unselectedKeys: 0,
+  });
 });
 
 test("a file that changes after the check fails the restore", async () => {
@@ -192,7 +196,7 @@ test("the same command completes a restore that was interrupted or killed", asyn
     await eventually(() => relay.connections === 0, "the server has read all requests");
   }
   expect(await differences(CONTENTS, single)).not.toEqual([]);
-  await expect(restoreFile(FILE, single, { skipsUnsupported: true })).rejects.toThrow("is not empty");
+  await expect(restoreFile(FILE, single, { skippedDatabases: new Set([9]) })).rejects.toThrow("is not empty");
 
   relay.limitBytes = Infinity;
   const result = await mustRunCli(args);

@@ -14,7 +14,8 @@ import { startDeployment, type TestDeployment } from "../../support/copy/deploym
 import { Following, runImport } from "../../support/copy/imports.ts";
 import { RecordingUi } from "../../support/copy/operator-ui.ts";
 import { restoreFile, saveRdb } from "../../support/copy/rdb-files.ts";
-import type { Plain } from "../../support/resp.ts";
+import { type Plain, plain } from "../../support/resp.ts";
+import { bulk, type Rewrite, startRelay } from "../../support/copy/rewriting-relay.ts";
 import { tempDir } from "../../support/temp.ts";
 import { hasReferenceServer } from "../../support/tools.ts";
 
@@ -171,6 +172,16 @@ test("an import follows a merge across slots, which compresses its source", asyn
   await expectCopied();
 });
 
+test("only the series with a rule stop an import from Redis, whose DUMP omits rules", async () => {
+  const asRedis: Rewrite = ([command], { value }) =>
+    command === "INFO" ? bulk(Buffer.from(String(plain(value)).replaceAll("slotmesh", "other"))) : undefined;
+  const options = { source: await startRelay(scope, source.port, asRedis), method: "scan" } as const;
+  await expect(runImport(source, cluster, options)).rejects.toThrow(/compaction rules of .* out of DUMP/);
+  await Promise.all([source.empty(), cluster.empty()]);
+  await run(source, ["TS.ADD alone 1 1"]);
+  expect(await runImport(source, cluster, options)).toMatchObject({ keys: 1, warnings: [] });
+});
+
 describe("a rule that cannot work on the target", () => {
   const WARNING = "The compaction rule from other to daily is lost, because ";
   const SEPARATED = {
@@ -178,31 +189,36 @@ describe("a rule that cannot work on the target", () => {
     warnings: [expect.stringContaining(`${WARNING}the keys are in different slots`)],
   };
   const RULE = ["TS.CREATE daily", "TS.CREATERULE other daily AGGREGATION sum 10"];
+  const SKIPPING = { selection: new Selection({ skipsUnsupported: true }) };
+  const REFUSAL = /rule from other to daily is lost.*--skip-unsupported/s;
 
-  test("is reported by restore, and the keys arrive", async () => {
+  test("stops a restore before its first write, unless it is skipped", async () => {
     await run(source, RULE);
-    expect(await restoreFile(await saveRdb(scope, source), cluster)).toMatchObject(SEPARATED);
+    const path = await saveRdb(scope, source);
+    await expect(restoreFile(path, cluster)).rejects.toThrow(REFUSAL);
+    expect(await cluster.keyCount()).toBe(0);
+    expect(await restoreFile(path, cluster, { skipsUnsupported: true })).toMatchObject(SEPARATED);
     await expect(run(cluster, ["TS.ADD other 20 1"])).rejects.toThrow("TS.DELETERULE");
     await run(cluster, ["TS.DELETERULE other daily", "TS.ADD other 20 1", "TS.ADD other 40 1"]);
     expect(await run(cluster, ["TS.RANGE daily - +"])).toEqual([[]]);
   });
 
-  test.each([...METHODS])("is reported by import with %s", async (method) => {
+  test.each([...METHODS])("stops an import with %s, unless it is skipped", async (method) => {
     await run(source, RULE);
-    expect(await runImport(source, cluster, { method })).toMatchObject(SEPARATED);
+    await expect(runImport(source, cluster, { method })).rejects.toThrow(REFUSAL);
+    expect(await runImport(source, cluster, { method, ...SKIPPING })).toMatchObject(SEPARATED);
   });
 
-  test("is reported if it is created during an import", async () => {
+  test("stops an import during which it is created", async () => {
     const following = new Following(source, cluster);
     await following.copied();
     await run(source, RULE);
-    await following.finish();
-    expect(await following.report).toMatchObject(SEPARATED);
+    await expect(following.finish()).rejects.toThrow(REFUSAL);
   });
 
   test("does not keep later samples from a following import", async () => {
     await run(source, RULE);
-    const following = new Following(source, cluster);
+    const following = new Following(source, cluster, SKIPPING);
     await following.copied();
     await run(source, ["TS.MADD other 20 1 other 40 2"]);
     await following.finish();
@@ -212,7 +228,7 @@ describe("a rule that cannot work on the target", () => {
 
   test("is reported if its destination is not selected", async () => {
     await run(source, RULE);
-    const selection = new Selection({ match: Buffer.from("other") });
+    const selection = new Selection({ match: Buffer.from("other"), skipsUnsupported: true });
     expect((await runImport(source, cluster, { selection })).warnings).toEqual([
       `${WARNING}its destination is not selected.`,
     ]);

@@ -36,7 +36,7 @@ async function countersOf({ port }: TestDeployment): Promise<bigint[]> {
   return stdout.match(/\d{16,}/g)!.map(BigInt);
 }
 
-const withoutDump = () => asUser(source, `${READ_ONLY_RULES} -dump`);
+const withoutDump = () => asUser(source, `${READ_ONLY_RULES} +info -dump`);
 const isEqual = async (server = source.target): Promise<boolean> =>
   (await verify({ server }, { server: target.target }, { selection: new Selection() }, new RecordingUi())).ok;
 

@@ -15,7 +15,8 @@ import { longTest, variants } from "../../support/repetitions.ts";
 
 const scope = fileScope();
 afterEach(() => scope.close());
-const AOF = { appendonly: "yes", appendfsync: "always" };
+/** Without timestamps, flushes in the same second can be separate ones. */
+const AOF = { appendonly: "yes", appendfsync: "always", "aof-timestamp-enabled": "no" };
 
 /** The first master has databases 1 and 4 and the key `b`. The second has database 2 and the key `a`. */
 const CLUSTER = { masters: 2, flags: { ...AOF, "cluster-pinned-databases": "yes" } };

@@ -34,10 +34,11 @@ async function expectFollowed(
   random: Random,
 ): Promise<void> {
   const sets = await fill(source, random);
-  const following = new Following(source, target, { method });
-  await following.copied();
   // Redis 8.8 does not replicate a VADD of an existing element.
   const missesUpdates = source.product === "redis" && method === "psync";
+  if (missesUpdates) await expect(new Following(source, target).copied()).rejects.toThrow("--method scan");
+  const following = new Following(source, target, { method, allowsPartial: missesUpdates });
+  await following.copied();
   const updates = missesUpdates ? 0 : 5;
   for (const set of sets)
     await writeAll(source.client, [

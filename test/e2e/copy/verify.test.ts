@@ -158,19 +158,23 @@ test("a key that has expired since the file was saved is no difference", async (
   });
 });
 
-test("a note reveals that two nodes belong to one cluster", async () => {
+test("two nodes of one cluster are no proof of a copy", async () => {
   const other = { server: { ...cluster.target, port: cluster.masters[1]!.port } };
   const report = await verify(placeOf(cluster), other, { selection: new Selection() }, new RecordingUi());
-  expect(report).toMatchObject({ ok: true, notes: [expect.stringContaining("the same deployment")] });
+  expect(report).toMatchObject({ ok: false, notes: [expect.stringContaining("the same deployment")] });
 });
 
-test("the verdict is qualified if a side hides its libraries", async () => {
+test("a side that hides its libraries needs --allow-partial", async () => {
   await redis.onMasters("FUNCTION", "LOAD", LIBRARIES[0]);
   const server = { ...redis.target, ...(await redis.addUser("narrow", "~* +@all -function")) };
   const ui = new RecordingUi();
-  await verify({ server }, placeOf(cluster), { selection: new Selection() }, ui);
+  const compare = (allowsPartial: boolean) =>
+    verify({ server }, placeOf(cluster), { selection: new Selection(), allowsPartial }, ui);
+  expect((await compare(false)).ok).toBe(false);
+  expect(ui.lines.at(-1)).toContain("--allow-partial");
+  expect((await compare(true)).ok).toBe(true);
   expect(ui.text).toContain("A has 0 keys.\n");
-  expect(ui.text).toContain("A and B are equal, as far as the users may read them.");
+  expect(ui.text).toContain("A and B are equal, within the limits above.");
 });
 
 test("an expiry time above 2^53 ms is equal in a file and on its server", async () => {
@@ -307,7 +311,7 @@ describe("the command", () => {
       await fillDeployment(side, SMALL_DATA);
       const { username, password } = await side.addUser(
         `${prefix}reader`,
-        "~* +@read +@connection +function|list",
+        "~* +@read +@connection +info +function|list",
       );
       const args = [...tls.cliArgs, "--user", username, "--pass", password];
       return { address: side.address, args: args.map((arg) => arg.replace(/^--/, `--${prefix}`)) };
@@ -316,13 +320,14 @@ describe("the command", () => {
     const { output } = await mustRunCli(["verify", a.address, b.address, ...a.args, ...b.args]);
     expect(output).toContain("2 function libraries.\nA and B are equal.");
     // Without source flags, both sides use the ordinary login.
-    await mustRunCli(["verify", b.address, b.address, ...b.args]);
+    await mustRunCli(["verify", b.address, b.address, "--allow-partial", ...b.args]);
   });
 });
 
-test("a pattern that selects no key on either side is noted", async () => {
+test("a pattern that selects no key on either side fails the comparison", async () => {
   await redis.client.must("SET", "key", "value");
   const notesOf = async (match: string) => (await run(cluster, redis, { match: Buffer.from(match) })).notes;
   expect(await notesOf("nope*")).toEqual([expect.stringContaining("selects no key")]);
+  expect((await run(cluster, redis, { match: Buffer.from("nope*") })).ok).toBe(false);
   expect(await notesOf("k*")).toEqual([]);
 });

@@ -29,9 +29,10 @@ const [source, target] = await Promise.all([
   startDeployment(scope, { flags }),
   startDeployment(scope, { flags }),
 ]);
-const RULES = `${READ_ONLY_RULES} -dump`;
+const RULES = `${READ_ONLY_RULES} +info +function|list -dump`;
 /** Makes every value of more than a few elements large. */
 const IN_PIECES = { largeValueBytes: 200 };
+const LIVE = { largeValueBytes: 2000, allowsLiveSource: true };
 
 beforeEach(() => Promise.all([source, target].map((each) => each.empty())));
 
@@ -83,7 +84,7 @@ describe.skipIf(!hasProduct("redis"))("Redis 8.8", () => {
       ].map((request) => request.split(" ")),
     );
     const user = await asUser(redis, RULES);
-    await expect(runImport(redis, target, user)).rejects.toThrow("key array is an array");
+    await expect(runImport(redis, target, user)).rejects.toThrow(/key array is an array|XADD IDMP/);
     const groupsOf = async ({ client }: TestDeployment): Promise<unknown> =>
       ((await client.must("XINFO", "STREAM", "s", "FULL")) as readonly unknown[]).at(-1);
     const selection = new Selection({ skipsUnsupported: true });
@@ -237,13 +238,13 @@ test.each(variants(RACES, 0, 2, 3, 5, 6, 7, 8))(
       return undefined;
     });
     const login = await source.addUser("reader", RULES);
-    await runImport(source, target, { source: { ...relay.source, ...login }, largeValueBytes: 2000 });
+    await runImport(source, target, { source: { ...relay.source, ...login }, ...LIVE });
     expect(written).toBeDefined();
     expect(await differences(source, target)).toEqual([]);
   },
 );
 
-test("a hash whose fields are replaced in every round trip is left out with a warning", async () => {
+test("a hash whose fields are replaced in every round trip is left out only with --allow-partial", async () => {
   await source.client.must("HSET", "jobs", 0, "running");
   let job = 0;
   const relay = await viaRelay(async ([command]) => {
@@ -254,8 +255,10 @@ test("a hash whose fields are replaced in every round trip is left out with a wa
       ]);
     return undefined;
   });
-  const login = await source.addUser("reader", `${RULES} +info`);
-  const report = await runImport(source, target, { source: { ...relay.source, ...login } });
+  const login = await source.addUser("reader", RULES);
+  const options = { source: { ...relay.source, ...login }, allowsLiveSource: true };
+  await expect(runImport(source, target, options)).rejects.toThrow("counts as missing");
+  const report = await runImport(source, target, { ...options, allowsPartial: true });
   expect(report.countCheck.result).toBe("source-changed");
   expect(report.warnings.join()).toContain("counts as missing");
 });
@@ -278,7 +281,7 @@ test("a busy stream is never read whole, and has no pending entry beyond its end
     return undefined;
   });
   const login = await source.addUser("reader", RULES);
-  await runImport(source, target, { source: { ...relay.source, ...login }, largeValueBytes: 2000 });
+  await runImport(source, target, { source: { ...relay.source, ...login }, ...LIVE });
   expect(counts).toEqual(["1"]);
   expect(await target.client.must("XLEN", "stream")).toBe(300);
   expect(await target.client.must("XPENDING", "stream", "g")).toEqual([
@@ -347,15 +350,20 @@ describe("an unknown format", () => {
     expect(await following.finish()).toMatchObject({ method: "scan", keys: 6 });
   });
 
-  test("of element expiries is reported", async () => {
+  test("of element expiries needs --skip-unsupported", async () => {
     await source.client.must("SADD", "set", "member");
     const replies: Readonly<Record<string, Uint8Array | string>> = {
       DUMP: bulk(payload([32, 1, ...text("member"), ...text("4000000000")], 9)),
       FIELDTTL: "-ERR wrong number of arguments for 'fieldttl' command\r\n",
     };
     const relay = await viaRelay(([command]) => replies[command!]);
-    const { warnings } = await runImport(source, target, { ...relay, method: "scan" });
+    const options = { ...relay, method: "scan" } as const;
+    await expect(runImport(source, target, options)).rejects.toThrow("--skip-unsupported");
+    const selection = new Selection({ skipsUnsupported: true });
+    const { warnings } = await runImport(source, target, { ...options, selection });
     expect(warnings).toEqual([expect.stringContaining("keeps such elements forever")]);
-    expect((await compare(relay.source)).notes.join()).toContain("verify ignores their expiry times");
+    expect((await compare(relay.source, target.target, selection)).notes.join()).toContain(
+      "verify ignores their expiry times",
+    );
   });
 });

@@ -22,6 +22,7 @@ const [single, cluster, redis] = await Promise.all([
   startDeployment(scope, { product: "redis-7.0" }),
 ]);
 const ALL: VerifyOptions = { selection: new Selection() };
+const SKIPPING = { selection: new Selection({ skipsUnsupported: true }) };
 
 const onFirst = async ({ masters }: TestDeployment, line: string): Promise<unknown> =>
   await (await masters[0]!.connect()).must(...line.split(" "));
@@ -62,7 +63,12 @@ test("only --replace replaces an index of the target, and --match leaves indexes
   const file = await saveRdb(scope, single);
   await single.empty();
   await onFirst(single, "FT.CREATE i PREFIX 1 other: SCHEMA n NUMERIC");
-  expect((await restoreFile(file, single)).warnings).toEqual([
+  expect(await failureOf(restoreFile(file, single))).toMatch(/keeps its own.*--skip-unsupported/s);
+  const sides = [{ path: file }, { server: single.target }] as const;
+  expect((await verify(...sides, ALL, new RecordingUi())).indexDifferences).toMatchObject([
+    { kind: "definition" },
+  ]);
+  expect((await restoreFile(file, single, { keepsExisting: true })).warnings).toEqual([
     expect.stringContaining("keeps its own search index i"),
   ]);
   await restoreFile(file, single, { replaces: true, match: Buffer.from("**") });
@@ -125,9 +131,17 @@ test("indexes are left out with database 0", async () => {
   expect(report).toMatchObject({ ok: true });
 });
 
-test("an import that follows warns of a new index that it cannot copy, and continues", async () => {
+test("an import that follows fails at a new index that it cannot copy", async () => {
   await onFirst(single, "FT.DROPINDEX i");
   const following = new Following(single, redis);
+  await following.copied();
+  await onFirst(single, "FT.CREATE j SCHEMA n NUMERIC");
+  expect(await failureOf(following.finish())).toMatch(/search index j is left out.*--skip-unsupported/s);
+});
+
+test("with --skip-unsupported, an import that follows warns of such an index, and continues", async () => {
+  await onFirst(single, "FT.DROPINDEX i");
+  const following = new Following(single, redis, SKIPPING);
   await following.copied();
   await onFirst(single, "FT.CREATE j SCHEMA n NUMERIC");
   await onFirst(single, "HSET c n 1");
@@ -154,11 +168,16 @@ test("a backup and a restore keep a language, INDEXEMPTY and INDEXMISSING", asyn
     expect(await onFirst(cluster, `FT.SEARCH de ${query} LIMIT 0 0 DIALECT 2`)).toEqual([count]);
 });
 
-test("an import with SCAN names the indexes that it leaves out", async () => {
+test("an import with SCAN leaves indexes out only with --skip-unsupported", async () => {
   const options = await asUser(single, "~* +@all -psync -ft.info -ft.dropindex");
   const warnings = [expect.stringContaining("definition of the search index i")];
-  expect(await runImport(single, cluster, options)).toMatchObject({ indexes: 0, warnings });
-  expect(await runImport(single, redis, { method: "scan" })).toMatchObject({
+  expect(await failureOf(runImport(single, cluster, options))).toContain("--skip-unsupported");
+  expect(await failureOf(runImport(single, redis, { method: "scan" }))).toContain("--skip-unsupported");
+  expect(await runImport(single, cluster, { ...options, ...SKIPPING })).toMatchObject({
+    indexes: 0,
+    warnings,
+  });
+  expect(await runImport(single, redis, { method: "scan", ...SKIPPING })).toMatchObject({
     keys: 2,
     warnings: [expect.stringContaining("search index i is left out")],
   });
@@ -209,12 +228,10 @@ test("a backup, a restore and an import keep aliases and synonyms, and verify co
   expect(await compare()).toMatchObject({ ok: false, indexDifferences: [{ name: "cars", kind: "aliases" }] });
 });
 
-test("verify reports that it cannot compare aliases and synonyms without FT.INFO", async () => {
+test("verify reports that it cannot compare definitions without FT.INFO", async () => {
   const { source } = await asUser(single, "~* +@all -ft.info -ft.dropindex");
   const { notes } = await verify({ server: source }, { server: single.target }, ALL, new RecordingUi());
-  expect(notes).toContainEqual(
-    expect.stringContaining("allow +ft.info to compare their aliases and synonyms"),
-  );
+  expect(notes).toContainEqual(expect.stringContaining("allow +ft.info to compare their definitions"));
 });
 
 test("only --replace moves an alias of the target", async () => {
@@ -222,8 +239,9 @@ test("only --replace moves an alias of the target", async () => {
   const file = await saveRdb(scope, single);
   await onFirst(cluster, "FT.CREATE own SCHEMA t TEXT");
   await onFirst(cluster, "FT.ALIASADD live own");
-  const { warnings } = await restoreFile(file, cluster);
-  expect(warnings).toEqual([expect.stringContaining("refuses the alias live of the search index cars")]);
+  expect(await failureOf(restoreFile(file, cluster))).toContain(
+    "refuses the alias live of the search index cars",
+  );
   expect(await onFirst(cluster, "FT.ALIASLIST own")).toEqual(["live"]);
   await restoreFile(file, cluster, { replaces: true });
   expect(await onFirst(cluster, "FT.ALIASLIST cars")).toEqual(["live"]);
@@ -251,7 +269,7 @@ test("a restore never drops the index behind an alias that has the name of a cop
   const file = await saveRdb(scope, single);
   await onFirst(cluster, "FT.CREATE own SCHEMA t TEXT");
   await onFirst(cluster, "FT.ALIASADD i own");
-  expect((await restoreFile(file, cluster)).warnings).toEqual([expect.stringContaining("FT.ALIASDEL")]);
+  expect(await failureOf(restoreFile(file, cluster))).toContain("FT.ALIASDEL");
   await restoreFile(file, cluster, { replaces: true });
   await untilClusterLists("own", "i");
 });

@@ -10,7 +10,7 @@ import { untilAgreed } from "../../support/cluster.ts";
 import { undoFlush } from "../../support/copy/aof-restores.ts";
 import { failureOf, takeBackup } from "../../support/copy/backups.ts";
 import { hasProduct, startDeployment, type TestDeployment } from "../../support/copy/deployments.ts";
-import { asUser, Following, runImport } from "../../support/copy/imports.ts";
+import { asUser, Following, runImport, WITHOUT_INFO } from "../../support/copy/imports.ts";
 import { RecordingUi } from "../../support/copy/operator-ui.ts";
 import { restoreFile, saveRdb } from "../../support/copy/rdb-files.ts";
 import { eventually } from "../../support/eventually.ts";
@@ -128,7 +128,12 @@ test("merged databases cannot have different indexes of one name", async () => {
 test.each([
   ["PSYNC from the nodes", cluster, single, async () => ({ method: "psync" }) as const],
   ["SCAN from the nodes", cluster, single, async () => ({ method: "scan" }) as const],
-  ["SCAN by a user without INFO", cluster, single, () => asUser(cluster, "~* +@all -psync -info")],
+  [
+    "SCAN by a user without INFO",
+    cluster,
+    single,
+    async () => ({ ...(await asUser(cluster, "~* +@all -psync -info")), ...WITHOUT_INFO }),
+  ],
   ["SCAN from the proxy", cluster, single, async () => ({ source: proxy })],
   ["PSYNC into the proxy", single, cluster, async () => ({ target: proxy })],
 ])("import copies the indexes with %s", async (_, source, target, optionsOf) => {
@@ -217,7 +222,14 @@ test("a stranded definition does not replace the owner's in a copy", async () =>
   const [path, ...morePaths] = own.masters.map(({ dir }) => dir);
   const restoreAofs = () =>
     restore(
-      { path: path!, morePaths, entry: single.target, selection: new Selection(), replaces: false },
+      {
+        path: path!,
+        morePaths,
+        entry: single.target,
+        selection: new Selection(),
+        replaces: false,
+        allowsLiveSource: true,
+      },
       new RecordingUi(),
     );
   // An index is copied if the keys of its master are.
@@ -239,12 +251,17 @@ test("undoing the flush of a database restores only its indexes", async () => {
 });
 
 test.each((["redis-7.0", "redis"] as const).filter(hasProduct))(
-  "%s gets the keys of a database from 1 up, and a warning",
+  "%s gets the keys of a database from 1 up only with --skip-unsupported",
   async (product) => {
     const redis = await startDeployment(scope, { product });
     await send(single, 0, "FT.CREATE i SCHEMA n NUMERIC");
     await single.client.must("HSET", "key", "n", 1);
-    const [path, options] = [await saveRdb(scope, single), mapping([0, 1])];
+    const [path, strict] = [await saveRdb(scope, single), mapping([0, 1])];
+    expect(await failureOf(restoreFile(path, redis, strict))).toContain("--skip-unsupported");
+    expect(await failureOf(runImport(single, redis, { selection: new Selection(strict) }))).toContain(
+      "--skip-unsupported",
+    );
+    const options = { ...strict, skipsUnsupported: true };
     const warnings = [
       expect.stringMatching(/index i in database 1 is left out: .* Redis indexes only database 0/),
     ];
@@ -255,6 +272,7 @@ test.each((["redis-7.0", "redis"] as const).filter(hasProduct))(
       warnings,
     });
     expect(await compare(path, redis.target, options)).toMatchObject({ ok: true });
+    expect(await compare(path, redis.target, strict)).toMatchObject({ ok: false });
     await redis.empty();
     expect(await runImport(single, redis, { selection: new Selection(options) })).toMatchObject({
       keys: 1,

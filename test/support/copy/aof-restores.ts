@@ -40,6 +40,7 @@ export async function undoFlush(
     replaces: flags.has("replace"),
     keepsExisting: flags.has("keep-existing"),
     conflictPrefix: flags.value("conflict-prefix"),
+    allowsPartial: flags.has("allow-partial"),
   };
   const report = await restore(options, ui);
   if (!report.ok) throw new Error(`the restore failed:\n${ui.text}`);

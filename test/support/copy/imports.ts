@@ -8,7 +8,10 @@ import { RecordingUi } from "./operator-ui.ts";
 
 /** The ACL rules of a typical managed server. */
 export const MANAGED_RULES = "~* &* +@all -psync -sync -migrate -config";
+/** Denies INFO. */
 export const READ_ONLY_RULES = "~* +@read +@connection";
+/** The options with which an import accepts a source that denies INFO. */
+export const WITHOUT_INFO = { allowsLiveSource: true, allowsPartial: true } as const;
 
 export async function runImport(
   source: TestDeployment,

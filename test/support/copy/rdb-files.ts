@@ -1,6 +1,7 @@
 // Saves the data of a server as an RDB file, and restores such a file in the test's process.
 import { copyFileSync } from "node:fs";
 import { join } from "node:path";
+import type { CompletenessOptions } from "../../../src/copy/completeness.ts";
 import { restore, type RestoreOptions, type RestoreReport } from "../../../src/copy/restore/restore.ts";
 import { Selection, type SelectionOptions } from "../../../src/copy/selection.ts";
 import type { Scope } from "../cleanup.ts";
@@ -24,8 +25,11 @@ export function restoreFile(
     largeStreamBytes,
     keepsExisting,
     conflictPrefix,
+    allowsPartial,
+    allowsLiveSource,
     ...options
   }: SelectionOptions &
+    CompletenessOptions &
     Partial<Pick<RestoreOptions, "replaces" | "keepsExisting" | "conflictPrefix" | "largeStreamBytes">> = {},
   ui = new RecordingUi(),
 ): Promise<RestoreReport> {
@@ -38,6 +42,8 @@ export function restoreFile(
       keepsExisting,
       conflictPrefix,
       largeStreamBytes,
+      allowsPartial,
+      allowsLiveSource,
     },
     ui,
   );

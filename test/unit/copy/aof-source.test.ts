@@ -7,6 +7,7 @@ import { Flags } from "../../../src/cli/command-line/flags.ts";
 import { readStopPoint } from "../../../src/cli/copy/stop-point.ts";
 import type { StoredSource } from "../../../src/copy/model.ts";
 import { pathsOfLostNodes } from "../../../src/copy/restore/fill.ts";
+import { SelectingSink, Selection } from "../../../src/copy/selection.ts";
 import { NO_VALUES } from "../../../src/copy/sinks.ts";
 import type { StopPoint } from "../../../src/copy/source/stored/aof/cut.ts";
 import { openPaths } from "../../../src/copy/source/stored/open.ts";
@@ -77,10 +78,11 @@ const TWO_SHARDS = { a: "1 0-8191", b: "2 8192-16383", c: "a" };
 
 async function read(paths: string | readonly string[], stop?: StopPoint) {
   const source = await openPaths([paths].flat(), stop, decoder, new RecordingUi());
-  const warnings: string[] = [];
-  await source.read({ ...NO_VALUES, warning: (warning) => void warnings.push(warning) });
+  const sink = new SelectingSink(new Selection(), NO_VALUES);
+  await source.read(sink);
+  const [warnings, gaps] = [[...sink.warnings], [...sink.gaps]];
   const { description, fingerprint } = source;
-  return { keys: Object.fromEntries(await readStrings(source)), warnings, description, fingerprint };
+  return { keys: Object.fromEntries(await readStrings(source)), warnings, gaps, description, fingerprint };
 }
 
 async function keysOf(paths: string | readonly string[], stop?: StopPoint): Promise<object> {
@@ -155,6 +157,7 @@ test("an incomplete end is left out and stays in the file, and other damage is r
   expect(await read(dir)).toMatchObject({
     keys: { a: "1" },
     warnings: [expect.stringContaining("incomplete command or transaction of 10 bytes")],
+    gaps: [],
   });
   expect(readFileSync(join(dir, INCREMENT))).toEqual(before);
 
@@ -206,7 +209,7 @@ test("the current master's AOF wins over those of its replica and its predecesso
   expect({ keys, warnings }).toEqual({ keys: { a: "1", b: "new" }, warnings: [] });
   expect(await read([failed, replica])).toMatchObject({
     keys: { b: "late" },
-    warnings: [expect.stringContaining("may lack the latest writes"), expect.stringContaining("8,192 slots")],
+    gaps: [expect.stringContaining("may lack the latest writes"), expect.stringContaining("8,192 slots")],
   });
   expect(await failureOf(read([other, nodeWith("", confOf("b", after))]))).toContain("from the same node");
 });
@@ -323,9 +326,7 @@ test("a shard without a flush is read to its end, unless a rewrite has removed i
     keys: { a: "1", b: "base" },
     warnings: [],
   });
-  expect((await read([flushed, masterOf(200)], LAST_FLUSH)).warnings).toEqual([
-    expect.stringContaining(removed),
-  ]);
+  expect((await read([flushed, masterOf(200)], LAST_FLUSH)).gaps).toEqual([expect.stringContaining(removed)]);
   for (const paths of [[flushed, masterOf(200, [])], [flushed, masterOf(201)], [masterOf(150)]])
     expect(await failureOf(read(paths, LAST_FLUSH))).toContain(removed);
   expect(await read([flushed, masterOf(201), replica], LAST_FLUSH)).toMatchObject({
@@ -343,8 +344,8 @@ test("--until uses a replica only if its AOF reaches the time", async () => {
 });
 
 test("flushes at distant times cause a warning", async () => {
-  const { warnings } = await read([nodeWith("@200; FLUSHALL"), nodeWith("@261; FLUSHALL")], LAST_FLUSH);
-  expect(warnings).toEqual([expect.stringContaining("flushed at different times")]);
+  const { gaps } = await read([nodeWith("@200; FLUSHALL"), nodeWith("@261; FLUSHALL")], LAST_FLUSH);
+  expect(gaps).toEqual([expect.stringContaining("flushed at different times")]);
 });
 
 /** Returns what a target with data receives. */

@@ -3,6 +3,7 @@ import { afterAll, beforeAll, expect, test } from "bun:test";
 import { Bucket } from "../../../src/bucket/bucket.ts";
 import { encodeEntry, entryKey, FENCE, LEASE_KEY, RESET, snapshotKey } from "../../../src/bucket/layout.ts";
 import { BucketError } from "../../../src/bucket/store.ts";
+import { SelectingSink, Selection } from "../../../src/copy/selection.ts";
 import { NO_VALUES } from "../../../src/copy/sinks.ts";
 import type { StopPoint } from "../../../src/copy/source/stored/aof/cut.ts";
 import { openPrefix } from "../../../src/copy/source/stored/bucket.ts";
@@ -79,9 +80,10 @@ class History extends MemoryStore {
 
 async function read(store: MemoryStore, stop?: StopPoint) {
   const source = await openPrefix(new Bucket(store), stop, decoder, new RecordingUi());
-  const warnings: string[] = [];
-  await source.read({ ...NO_VALUES, warning: (warning) => void warnings.push(warning) });
-  return { keys: Object.fromEntries(await readStrings(source)), warnings, source };
+  const sink = new SelectingSink(new Selection(), NO_VALUES);
+  await source.read(sink);
+  const [warnings, gaps] = [[...sink.warnings], [...sink.gaps]];
+  return { keys: Object.fromEntries(await readStrings(source)), warnings, gaps, source };
 }
 
 const keysOf = async (store: MemoryStore, stop?: StopPoint): Promise<object> =>
@@ -140,7 +142,7 @@ test("a replay never crosses a RESET entry, and reports the gap before it", asyn
   expect(await read(store, { untilSecond: 110 })).toMatchObject({ keys: { a: "1" }, warnings: [] });
   expect(await read(store, { untilSecond: 120 })).toMatchObject({
     keys: { a: "2" },
-    warnings: [expect.stringContaining(`gap from ${timeOf(111)} to ${timeOf(130)}`)],
+    gaps: [expect.stringContaining(`gap from ${timeOf(111)} to ${timeOf(130)}`)],
   });
   store.objects.delete(store.snapshots[1]!);
   expect(await failureOf(read(store))).toMatch(/the snapshot for log\/\d+ is missing/);
@@ -228,7 +230,7 @@ test("--before-flush undoes a flush of keys that only a snapshot has", async () 
   store.reset(140, "c");
   expect(await read(store, LAST_FLUSH)).toMatchObject({
     keys: { b: "base" },
-    warnings: [expect.stringContaining("may hide a later flush")],
+    gaps: [expect.stringContaining("may hide a later flush")],
   });
 });
 
@@ -247,7 +249,7 @@ test("--flushes and --skip-db reach across snapshots", async () => {
   expect(await keysOf(twoFlushes(), { flushes: 1, skippedDatabases: new Set([0]) })).toEqual({
     "db1 a": "1",
   });
-  expect((await read(twoFlushes(), { flushes: 3 })).warnings).toEqual([
+  expect((await read(twoFlushes(), { flushes: 3 })).gaps).toEqual([
     "The bucket has only 2 of the 3 flushes.",
   ]);
   expect(await failureOf(read(twoSnapshots(), LAST_FLUSH))).toContain(

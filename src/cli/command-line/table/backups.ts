@@ -39,6 +39,6 @@ export const BACKUP_COMMANDS = {
       ...AOF_FLAGS,
       ...LOAD_FLAGS,
     },
-    exits: { ...RESHARD_EXITS, 0: "the keys were restored and counted" },
+    exits: { ...RESHARD_EXITS, 0: "the whole source was restored and counted" },
   },
 } as const satisfies Record<string, Command>;

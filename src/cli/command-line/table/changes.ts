@@ -1,6 +1,12 @@
 // The subcommands that change a running cluster.
 import { type Command } from "./model.ts";
-import { CONFIRMATION_FLAGS, CONNECTION_FLAGS, RESHARD_EXITS, RESHARD_FLAGS } from "./shared.ts";
+import {
+  CONFIRMATION_FLAGS,
+  CONNECTION_FLAGS,
+  INCOMPLETE_FLAGS,
+  RESHARD_EXITS,
+  RESHARD_FLAGS,
+} from "./shared.ts";
 
 export const CHANGE_COMMANDS = {
   create: {
@@ -64,6 +70,7 @@ export const CHANGE_COMMANDS = {
           "fill the slots that have no surviving copy from this backup or s3:// URL, or from the lost nodes' AOFs",
       },
       "skip-memory-check": { about: "only warn if the keys of the backup do not seem to fit" },
+      ...INCOMPLETE_FLAGS,
       ...CONFIRMATION_FLAGS,
     },
     exits: {

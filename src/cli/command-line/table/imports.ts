@@ -23,8 +23,8 @@ export const IMPORT_COMMANDS = {
     },
     exits: {
       ...RESHARD_EXITS,
-      0: "the keys were imported and counted",
-      1: "the import was rejected or failed, or --follow was stopped while it was not safe to switch",
+      0: "the whole source was imported and counted",
+      1: "the import was rejected or failed, or the source has received writes that the target lacks",
     },
   },
   verify: {
@@ -38,6 +38,10 @@ export const IMPORT_COMMANDS = {
       ...AOF_FLAGS,
       limit: { value: "count", about: "number of differing keys to list (default: 100)" },
     },
-    exits: { ...RESHARD_EXITS, 0: "both sides are equal", 1: "the sides differ, or one could not be read" },
+    exits: {
+      ...RESHARD_EXITS,
+      0: "both sides are equal",
+      1: "the sides differ, or could not be compared in full",
+    },
   },
 } as const satisfies Record<string, Command>;

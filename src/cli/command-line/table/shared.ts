@@ -94,6 +94,14 @@ export const SOURCE_FLAGS = {
   "source-sni": { value: "name", about: "like --sni, for the source" },
 } as const satisfies Record<string, Flag>;
 
+/** Flags that accept a result that is not whole. */
+export const INCOMPLETE_FLAGS = {
+  "skip-unsupported": {
+    about: "leave out the keys, indexes, compaction rules and other data that cannot be copied",
+  },
+  "allow-partial": { about: "accept a source that lacks data, or that cannot be read or checked in full" },
+} as const satisfies Record<string, Flag>;
+
 export const SELECTION_FLAGS = {
   match: { value: "pattern", about: "only the keys that match this glob-style pattern, and no functions" },
   "map-db": {
@@ -101,14 +109,13 @@ export const SELECTION_FLAGS = {
     about: "treat a database of the source as another database, as in 1=0; repeatable",
   },
   "skip-db": { value: "list", about: "leave out these databases of the source, as in 1,2; repeatable" },
-  "skip-unsupported": {
-    about: "leave out the keys and search indexes that slotmesh or the target does not support",
-  },
+  ...INCOMPLETE_FLAGS,
 } as const satisfies Record<string, Flag>;
 
 /** Flags of the commands that write keys to a deployment. */
 export const LOAD_FLAGS = {
   ...SELECTION_FLAGS,
+  "allow-live-source": { about: "accept a source that is in use, and a copy that lacks its latest writes" },
   replace: {
     about:
       "accept a target that has data: overwrite keys, functions and indexes of the same name, and keep others",

@@ -3,6 +3,7 @@ import type { KeySink } from "../../model.ts";
 import type { Selection } from "../../selection.ts";
 import { KeyReader } from "../../source/key-reader.ts";
 import { isSplittable } from "../../source/live/large-value.ts";
+import { omitsRules, reportOmittedRules } from "../../source/series-rules.ts";
 import type { SourceMaster } from "../../source/source-master.ts";
 import { overrideSink } from "../../sinks.ts";
 import type { ValueDecoder } from "../../source/values.ts";
@@ -87,8 +88,12 @@ export class Recopier {
       },
     });
     const states = await Promise.all(names.map((name) => readKey(master, replId, name)));
+    for (const { database, key } of names.filter((_, i) => omitsRules(states[i]!.payload, master.shard))) {
+      const [info] = await master.query((link) => link.pipeline([["TS.INFO", key]], database));
+      reportOmittedRules(key, info!, sink);
+    }
     for (const [i, state] of states.entries()) {
-      this.#write(master, names[i]!, state, sink);
+      this.#write(names[i]!, state, sink);
       this.#markCopied(names[i]!, state.offset);
     }
     await sink.ready();
@@ -118,19 +123,14 @@ export class Recopier {
     this.parts.overwritten.add(name.database, name.key);
   }
 
-  #write(
-    { shard }: SourceMaster,
-    { database, key }: KeyName,
-    { payload, expireAtMs }: KeyState,
-    sink: KeySink,
-  ): void {
+  #write({ database, key }: KeyName, { payload, expireAtMs }: KeyState, sink: KeySink): void {
     const { databases, decoder, writer } = this.parts;
     const targetDatabase = databases.targetOf(database);
     const sourceKey = { database, key, expireAtMs };
     let isWritten = false;
     if (payload !== undefined && sink.wants(sourceKey)) {
       const keysBefore = writer.keys;
-      decoder.dump(sourceKey, payload, sink, shard);
+      decoder.dump(sourceKey, payload, sink);
       isWritten = writer.keys > keysBefore;
     }
     // The old value must also go if the new one is empty or has a skipped type.

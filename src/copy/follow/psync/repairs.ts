@@ -42,8 +42,6 @@ export class Repairs {
   #noteIndex(change: Change & { type: "index" | "rediSearch" }): void {
     const { decoder, indexes } = this.parts;
     if (indexes === undefined) return;
-    // An import may have run for days, so an index that cannot be copied only causes a warning from now on.
-    indexes.source.skipsUnsupported = true;
     if (change.type === "index") indexes.source.apply(change.change);
     else indexes.source.applyRediSearch(change.command, decoder.codec);
     this.#hasStaleIndexes = true;

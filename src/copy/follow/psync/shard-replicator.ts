@@ -20,7 +20,7 @@ import { type RepairParts, Repairs } from "./repairs.ts";
 import { Resumption } from "./resumption.ts";
 import { StreamParser } from "./stream-parser.ts";
 import { Translator } from "./translator.ts";
-import { VectorUpdateWarning } from "./vector-updates.ts";
+import { VectorUpdateCheck } from "./vector-updates.ts";
 import { resolveUnknown } from "./unknown-commands.ts";
 import { asOperatorError } from "../../source/values.ts";
 
@@ -47,7 +47,7 @@ export class ShardReplicator {
   readonly #applier: Applier;
   readonly #repairs: Repairs;
   readonly #resumption: Resumption;
-  readonly #vectorUpdates: VectorUpdateWarning;
+  readonly #vectorUpdates: VectorUpdateCheck;
   #master: SourceMaster;
   #times = new OffsetTimes(0);
   /** Undefined during the snapshot and while resuming. */
@@ -70,7 +70,7 @@ export class ShardReplicator {
     this.#applier = new Applier(parts);
     this.#repairs = new Repairs(parts, this.#applier.diverged);
     this.#resumption = new Resumption(shard);
-    this.#vectorUpdates = new VectorUpdateWarning(shard, parts.sink);
+    this.#vectorUpdates = new VectorUpdateCheck(shard, parts.sink);
   }
 
   get writes(): number {

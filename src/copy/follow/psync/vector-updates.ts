@@ -9,13 +9,13 @@ import type { StreamCommand } from "./stream-parser.ts";
 
 const UPDATES_LOST =
   "Redis does not replicate a VADD of an existing element, so --follow misses such updates of vector sets. " +
-  "If your application sends them, import with --method scan.";
+  "Import with --method scan, which copies them.";
 
 /** The type byte, the marker of a 64-bit length, and the ID. */
 const MODULE_HEAD_BYTES = 10;
 
-/** Warns the sink if a source that may be Redis has a vector set, in its snapshot or in its stream. */
-export class VectorUpdateWarning {
+/** Reports a gap if a source that may be Redis has a vector set, in its snapshot or in its stream. */
+export class VectorUpdateCheck {
   constructor(
     private readonly shard: Pick<CopiedShard, "product">,
     private readonly sink: KeySink,
@@ -27,7 +27,7 @@ export class VectorUpdateWarning {
       payload: (key, blocks) => {
         if (blocks[0]?.[0] === RDB_TYPE_MODULE) {
           const head = Buffer.concat(blocks, MODULE_HEAD_BYTES);
-          if (moduleTypeName(head.subarray(1)) === VECTOR_SET_TYPE.name) this.#warn();
+          if (moduleTypeName(head.subarray(1)) === VECTOR_SET_TYPE.name) this.#report();
         }
         sink.payload(key, blocks);
       },
@@ -35,10 +35,10 @@ export class VectorUpdateWarning {
   }
 
   checkCommands(commands: readonly StreamCommand[]): void {
-    if (commands.some(({ args }) => args.is(0, "VADD"))) this.#warn();
+    if (commands.some(({ args }) => args.is(0, "VADD"))) this.#report();
   }
 
-  #warn(): void {
-    if (this.shard.product !== "slotmesh") this.sink.warning?.(UPDATES_LOST);
+  #report(): void {
+    if (this.shard.product !== "slotmesh") this.sink.gap?.(UPDATES_LOST);
   }
 }

@@ -14,15 +14,12 @@ import { overrideSink } from "../../sinks.ts";
 import { Databases } from "../databases.ts";
 import { sweepTarget, type SweptSides } from "../extra-keys.ts";
 import type { FollowOptions } from "../model.ts";
-import { CopiedNames } from "./copied-names.ts";
 
 const BATCH_KEYS = 1000;
 
 export interface MirrorOptions extends FollowOptions, SweptSides {
   /** True if the target had no keys before the import. */
   readonly wasEmpty: boolean;
-  /** True if the source's user may not see every database. */
-  readonly hidesDatabases?: boolean;
 }
 
 /**
@@ -37,8 +34,6 @@ export class Mirror {
   writes = 0;
   /** The source databases that have had keys. */
   readonly #databases: Databases;
-  /** Defined if a write to a hidden database could name a key that only the target has. */
-  readonly #copied: CopiedNames | undefined;
   #hasSkippedDatabase = false;
   #libraries: ReadonlyMap<string, string> = new Map();
 
@@ -48,12 +43,10 @@ export class Mirror {
     private readonly reader: KeyReader,
   ) {
     this.#databases = new Databases(options.selection);
-    if (options.hidesDatabases === true && !options.wasEmpty) this.#copied = new CopiedNames();
   }
 
   async copyPages(pages: readonly Page[]): Promise<void> {
     for (const { database } of pages) this.#addDatabase(database);
-    this.#copied?.add(pages.flatMap(({ keys }) => keys));
     await Promise.all(pages.map(({ database, keys }) => this.reader.read(database, keys, this.options.sink)));
   }
 
@@ -70,11 +63,9 @@ export class Mirror {
       const batch = names.slice(at, at + BATCH_KEYS).map(bytesOf);
       for (const [targetDatabase, database] of this.#databases.sources) {
         const selected = batch.filter((key) => selection.includes(database, key));
-        const missing = new Set(await this.reader.read(database, selected, sink));
-        this.#copied?.add(selected.filter((key) => !missing.has(key)));
-        this.writes += selected.length - missing.size;
-        for (const key of missing)
-          if (this.#copied?.mayHave(key) !== false) this.#delete(targetDatabase, key);
+        const missing = await this.reader.read(database, selected, sink);
+        this.writes += selected.length - missing.length;
+        for (const key of missing) this.#delete(targetDatabase, key);
       }
       await writer.ready();
     }

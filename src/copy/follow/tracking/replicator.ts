@@ -20,7 +20,6 @@ export const TRACKING_LIMITS = [
   "Without PSYNC, --follow copies each changed key again. It can miss:",
   "  - intermediate values, and the order and atomicity of writes: do not read from the target before the switch",
   '  - changes of consumer groups, XSETID, XCFGSET and functions, until "safe to switch" and the final catch-up copy them',
-  "  - SWAPDB, if the source denies INFO",
 ];
 
 const GAP_TEXTS: Readonly<Record<Gap, string>> = {

@@ -68,10 +68,6 @@ async function indexedDatabasesOf({ link, shard }: Master): Promise<number[]> {
   return listed?.split(",").map(Number) ?? [];
 }
 
-/** False for Redis, Valkey and slotmesh up to 0.4.0. */
-export const canIndexAnyDatabase = async ({ link, shard }: Master): Promise<boolean> =>
-  shard.product === "slotmesh" && !isError(await link.askRaw(...LIST_OWN));
-
 /** Leaves out the indexes without a definition. The version is arbitrary, because only one master lists each index. */
 export const storedFormOf = (indexes: readonly LiveIndex[]): StoredIndex[] =>
   indexes.flatMap(({ options, ...name }) =>

@@ -92,7 +92,7 @@ export class PlainReader {
 
   /** Call it for a set, a sorted set or a hash. */
   async warnOfExpiries(server: KeyServer, sink: KeySink): Promise<void> {
-    if ((await this.#elementExpiry(server)).isUnreadable) sink.warning?.(MEMBER_EXPIRIES_LOST);
+    if ((await this.#elementExpiry(server)).isUnreadable) sink.loss?.(MEMBER_EXPIRIES_LOST);
   }
 
   /** The probes lack their arguments. A server checks the name and the arity before the permissions. */

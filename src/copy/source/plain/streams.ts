@@ -33,11 +33,11 @@ class StreamInfo {
     this.groups = itemsOf(fieldOf(reply, "groups")).map((info) => new Group(info));
   }
 
-  /** Returns the first command, and warns of what that command lacks. */
+  /** Returns the first command, and reports what that command lacks. */
   restore(decoder: ValueDecoder, sink: KeySink): Uint8Array {
     const { key, groups } = this;
-    if (Number(fieldOf(this.reply, "pids-tracked")) > 0) sink.warning?.(PRODUCERS_LOST);
-    if (groups.some(({ released }) => released.count > 1)) sink.warning?.(RELEASE_ORDER_LOST);
+    if (Number(fieldOf(this.reply, "pids-tracked")) > 0) sink.loss?.(PRODUCERS_LOST);
+    if (groups.some(({ released }) => released.count > 1)) sink.loss?.(RELEASE_ORDER_LOST);
     try {
       const skeleton = encodeSkeleton(this.#added, groups);
       const payload = decoder.convert(key, RDB_TYPE_STREAM_5, [skeleton], decoder.streamVersion)!;

@@ -69,9 +69,7 @@ export class StoredBackup implements StoredSource {
     const { files, source } = this.manifest;
     for (const name of this.stored.names())
       if (/\.(rdb|aof)\b/.test(name) && !files.some((file) => file.name === name))
-        sink.warning?.(
-          `${quoteIfNeeded(fromUnicode(name))} is not read, because the manifest does not list it.`,
-        );
+        sink.gap?.(`${quoteIfNeeded(fromUnicode(name))} is not read, because the manifest does not list it.`);
     const isOpen = inSlots(
       files.flatMap((file) => file.importingSlots),
       this.#layout,

@@ -55,12 +55,10 @@ export async function inUseWarnings(directories: readonly NodeDirectory[]): Prom
     if (processId === undefined && !hasChanged) continue;
     const name = printableLine(path);
     const state =
-      processId === undefined
-        ? "has changed since it was read, so it is in use"
-        : `is in use by process ${processId}`;
+      processId === undefined ? "has changed since it was read" : `is in use by process ${processId}`;
     const source = exists(recordPathOf(path)) ? name : "the server's address";
     warnings.add(
-      `${name} ${state}, and later writes to it are left out. Stop every process that uses it first, or run slotmesh import --follow with ${source} as the source.`,
+      `${name} ${state}, so a copy lacks its later writes. Stop every process that uses it first, or run slotmesh import --follow with ${source} as the source.`,
     );
   }
   return [...warnings];

@@ -71,11 +71,14 @@ export class MasterInfos {
   memory(): Field[] {
     const sizes = SIZES.map((name) => sumOf(this.#valuesOf(name)));
     const [used, resident] = sizes;
+    // The masters have copies of the same libraries. NaN if a master is missing.
+    const libraries = Math.max(...this.#valuesOf("number_of_libraries").map(Number));
     return [
       ...SIZES.flatMap((name, i) => sizeFields(name, sizes[i])),
       ...sizeFields("maxmemory", memoryLimitOf(this.#valuesOf("maxmemory"))),
       ...optional("maxmemory_policy", evictionPolicyOf(this.#valuesOf("maxmemory_policy"))),
       ...optional("mem_fragmentation_ratio", used && resident && (resident / used).toFixed(2)),
+      ...optional("number_of_libraries", libraries >= 0 ? libraries : undefined),
     ];
   }
 

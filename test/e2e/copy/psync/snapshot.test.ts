@@ -80,7 +80,12 @@ test("the user of a replica can import, and is refused before the first write of
     "denies INFO, PEXPIRETIME, DUMP, MULTI, EXEC",
   );
   expect(await target.keyCount()).toBe(0);
-  expect(await runImport(redis, target, user)).toMatchObject({ method: "psync", keys: 1 });
+  expect(
+    await runImport(redis, target, { ...user, allowsLiveSource: true, allowsPartial: true }),
+  ).toMatchObject({
+    method: "psync",
+    keys: 1,
+  });
   expect(await differences(redis, target)).toEqual([]);
 });
 

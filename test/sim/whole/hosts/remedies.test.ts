@@ -126,7 +126,7 @@ scenario("the plan of a recovery names the point to which each database goes bac
   }
 });
 
-scenario("the plan of a recovery warns of a backup that is not known to be the cluster's", async (sim) => {
+scenario("a recovery refuses a backup that is not known to be the cluster's", async (sim) => {
   const disaster = await Disaster.prepare(sim);
   const other = await start(sim, new Server(sim, disaster.group.nextNumber(), {}));
   await other.must("CLUSTER", "ADDSLOTSRANGE", 0, 16_383);
@@ -134,8 +134,11 @@ scenario("the plan of a recovery warns of a backup that is not known to be the c
   await takeBackup({ host: other.host, port: PORT }, `${BACKUP}-other`);
   await disaster.strike();
   expect(await dryRun(disaster, BACKUP)).not.toContain(FOREIGN);
-  expect(await dryRun(disaster, `${BACKUP}-other`)).toContain(
-    `Warning: ${BACKUP}-other ${FOREIGN}: none of its nodes`,
+  const refusalOf = (path: string): Promise<string> => dryRun(disaster, path).catch(String);
+  expect(await refusalOf(`${BACKUP}-other`)).toMatch(
+    new RegExp(`${FOREIGN}: none of its nodes.*--allow-partial`, "s"),
   );
-  expect(await dryRun(disaster, `${BACKUP}/shard-1.rdb`)).toContain(`${FOREIGN}: it records no node ID`);
+  expect(await refusalOf(`${BACKUP}/shard-1.rdb`)).toMatch(
+    new RegExp(`${FOREIGN}: it records no node ID.*--allow-partial`, "s"),
+  );
 });

@@ -10,7 +10,7 @@ import type { StoredSource } from "../../../model.ts";
 import type { ValueDecoder } from "../../values.ts";
 import { committedSnapshots, listLog, type LogFile, snapshotFile } from "./bucket-log.ts";
 import { chooseCuts, type Cut, type StopPoint } from "./cut.ts";
-import { type FlushChoice, timeText } from "./flushes.ts";
+import { type Findings, type FlushChoice, timeText } from "./flushes.ts";
 import { AofHistory } from "./history.ts";
 import { groupByShard } from "./shards.ts";
 import { progressOf, replayCuts } from "./source.ts";
@@ -38,7 +38,7 @@ export async function openHistory(
 }
 
 class BucketHistory {
-  readonly #warnings: string[] = [];
+  readonly #findings: Findings = { warnings: [], gaps: [] };
   readonly #firstSecond: number;
 
   constructor(
@@ -53,11 +53,11 @@ class BucketHistory {
 
   async open(stop: StopPoint | undefined): Promise<StoredSource> {
     const { bucket, decoder, snapshots, ui } = this;
-    const warnings = this.#warnings;
+    const findings = this.#findings;
     const [until, choice] = stop && "untilSecond" in stop ? [stop.untilSecond] : [undefined, stop];
     const { log, history } = await (choice ? this.#scanForFlushes(choice) : this.#scanUntil(until));
     const cluster = groupByShard([history.aof]);
-    const chosen = await chooseCuts(cluster.shards, choice, async () => history, warnings);
+    const chosen = await chooseCuts(cluster.shards, choice, async () => history, findings);
     const cuts = chosen.cuts.map((cut): Cut => {
       const end = log.snapshot.offset + cut.end.offset;
       const snapshot = snapshots.findLast(
@@ -68,10 +68,10 @@ class BucketHistory {
     const firstCut = log.snapshot.offset + cuts[0]!.end.offset;
     const gap = snapshots.findLast(({ kind, offset }) => kind === "reset" && offset > firstCut);
     if (choice !== undefined && gap !== undefined)
-      warnings.push(`The log has a gap before ${timeText(gap.second)}, which may hide a later flush.`);
+      findings.gaps.push(`The log has a gap before ${timeText(gap.second)}, which may hide a later flush.`);
     const title = `${bucket.url} (history of a server since ${timeText(this.#firstSecond)})`;
     const point = stop ?? { untilSecond: history.lastSecond! };
-    const facts = { decoder, stop: point, warnings, title };
+    const facts = { decoder, stop: point, ...findings, title };
     return replayCuts({ ...chosen, cuts }, cluster, facts, ui).catch((error: unknown) => {
       const isExpected = error instanceof OperatorError || error instanceof DamagedBucketError;
       const damaged = snapshots.find(({ key }) => isExpected && error.message.includes(key));
@@ -94,11 +94,11 @@ class BucketHistory {
     const { afterUntil, lastSecond = 0 } = scan.history;
     if (afterUntil !== undefined || second === Infinity) return scan;
     if (next?.kind === "reset")
-      this.#warnings.push(
+      this.#findings.gaps.push(
         `The log has a gap from ${timeText(lastSecond)} to ${timeText(next.second)}. The writes of that time are left out.`,
       );
     else if (next === undefined && second > lastSecond)
-      this.#warnings.push(
+      this.#findings.warnings.push(
         `${timeText(second)} is after the last write in the bucket, so nothing is left out. Times from ${timeText(this.#firstSecond)} to ${timeText(lastSecond)} are available.`,
       );
     return scan;

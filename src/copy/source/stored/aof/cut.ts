@@ -5,6 +5,7 @@ import type { FlushRecord } from "./cluster-flushes.ts";
 import {
   ClusterFlushes,
   earliestSecond,
+  type Findings,
   type FlushChoice,
   flushText,
   latestSecond,
@@ -45,8 +46,9 @@ export async function chooseCuts(
   shards: readonly AofShard[],
   stop: StopPoint | undefined,
   scan: (aof: OpenAof) => Promise<AofHistory>,
-  warnings: string[],
+  findings: Findings,
 ): Promise<Cuts> {
+  const { warnings, gaps } = findings;
   let cuts: Cut[] = [];
   const notes: string[] = [];
   let doubt: string | undefined;
@@ -70,13 +72,13 @@ export async function chooseCuts(
     if ("untilSecond" in stop) checkTimes(cuts, stop.untilSecond, warnings);
     else {
       const flushes = new ClusterFlushes(cuts.map(({ history }) => history));
-      checkRewrites(cuts, stop, flushes, warnings);
-      const chosen = flushes.choose(stop, warnings, notes);
+      checkRewrites(cuts, stop, flushes, gaps);
+      const chosen = flushes.choose(stop, findings, notes);
       cuts = cuts.flatMap((cut) => cutsBefore(cut, chosen.records));
       doubt = chosen.doubt;
       const others = flushes.lines(new Set(chosen.records));
       if (others.length > 0) notes.push("Flushes that are not undone:", ...others);
-      checkOtherShards(cuts, warnings);
+      checkOtherShards(cuts, stop, findings);
     }
   }
   for (const { shard, history, end } of cuts) {
@@ -87,7 +89,7 @@ export async function chooseCuts(
     if (history.aof !== shard.aofs[0])
       warnings.push(`${shard.aofs[0]!.path} lacks the requested history, so ${history.aof.path} is used.`);
     else if (!shard.hasMaster && end === history.end)
-      warnings.push(
+      gaps.push(
         `${history.aof.path} is not from its shard's current master, and may lack the latest writes.`,
       );
   }
@@ -126,7 +128,7 @@ function checkRewrites(
   cuts: readonly Cut[],
   choice: FlushChoice,
   flushes: ClusterFlushes,
-  warnings: string[],
+  gaps: string[],
 ): void {
   const { earliest, latest } = flushTimes(cuts);
   const known = flushes.lines();
@@ -137,7 +139,7 @@ function checkRewrites(
       known.length > 0 ? ` To undo a flush of the other shards, add its flag:\n${known.join("\n")}` : "";
     if ("flushes" in choice && (baseSecond > latest || (baseSecond === latest && isBaseEmpty)))
       throw new OperatorError(`${text}: the rewrite has removed the history. ${OTHER_SOURCE}${otherwise}`);
-    warnings.push(`${text}. If this shard was flushed, the rewrite has removed the history.`);
+    gaps.push(`${text}. If this shard was flushed, the rewrite has removed the history.`);
   }
   if (known.length === 0)
     throw new OperatorError(
@@ -145,21 +147,21 @@ function checkRewrites(
     );
 }
 
-/** Warns of what the shards without a chosen flush cannot supply. */
-function checkOtherShards(cuts: readonly Cut[], warnings: string[]): void {
+/** Reports what the shards without a chosen flush cannot supply. */
+function checkOtherShards(cuts: readonly Cut[], choice: FlushChoice, { warnings, gaps }: Findings): void {
   const others = cuts.filter(({ flush }) => flush === undefined);
   const undone = new Set(cuts.flatMap(({ flush }) => flush?.databases.join() ?? []));
   for (const { history } of others) {
     const last = history.flushes.at(-1);
     if (last !== undefined && undone.has(last.databases.join()))
-      warnings.push(
+      ("flushIds" in choice ? warnings : gaps).push(
         `The shards were flushed at different times. The ${flushText(last)} in ${history.aof.path} is not undone.`,
       );
   }
   // A shard that is replayed to its end no longer has the slots that it has exported.
   for (const { history, end } of cuts)
     if (others.length > 0 && history.lastImportWrites > end.writes)
-      warnings.push(
+      gaps.push(
         `${history.aof.path} has imported slots since the flush. Their keys are only in the cluster.`,
       );
 }

@@ -20,6 +20,12 @@ export type FlushChoice =
   | { readonly flushes: number; readonly skippedDatabases?: ReadonlySet<number> | undefined }
   | { readonly flushIds: readonly string[] };
 
+/** Sentences for the plan. A gap is a warning about data that the source lacks or may lack. */
+export interface Findings {
+  readonly warnings: string[];
+  readonly gaps: string[];
+}
+
 export interface ChosenFlushes {
   readonly records: readonly FlushRecord[];
   /** Set if one of the records may have been intended, and its databases are in use again. Explains how to choose. */
@@ -84,7 +90,7 @@ export class ClusterFlushes {
    * Throws an OperatorError if the choice is ambiguous or unknown.
    * @param notes receives lines for the plan
    */
-  choose(choice: FlushChoice, warnings: string[], notes: string[]): ChosenFlushes {
+  choose(choice: FlushChoice, findings: Findings, notes: string[]): ChosenFlushes {
     if ("flushIds" in choice) return { records: choice.flushIds.map((id) => this.#find(id)) };
     const { flushes: wanted, skippedDatabases } = choice;
     const hasSelectedDatabase = ([record]: ClusterFlush): boolean =>
@@ -92,7 +98,7 @@ export class ClusterFlushes {
     const isSelected = this.#flushes.flat().some(hasSelectedDatabase) ? hasSelectedDatabase : () => true;
     // `--flushes` also counts skipped flushes. Otherwise an older flush of another shard would take their place.
     const counted = this.#flushes.filter((flushes) => flushes.slice(-wanted).some(isSelected));
-    const several = wanted > 1 ? this.#lastOfEach(counted, wanted, warnings) : [];
+    const several = wanted > 1 ? this.#lastOfEach(counted, wanted, findings) : [];
     const chosen = several.some(isSelected) ? several : [this.#last(isSelected)];
     const lastSkipped = this.#flushes.flatMap((own) => own.filter((flush) => !isSelected(flush)).slice(-1));
     const isShortened = hasShortenedAof(this.histories);
@@ -101,7 +107,7 @@ export class ClusterFlushes {
       const later = lastSkipped.filter((other) =>
         wanted > 1 ? !this.#precedes(other, flush) : this.#precedes(flush, other),
       );
-      return reportMatch(flush, isShortened, warnings, notes) || mayBeIntended(flush, later);
+      return reportMatch(flush, isShortened, findings.warnings, notes) || mayBeIntended(flush, later);
     });
     const records = chosen.flat();
     if (!doubts.includes(true)) return { records };
@@ -154,7 +160,7 @@ export class ClusterFlushes {
   #lastOfEach(
     shards: readonly (readonly ClusterFlush[])[],
     wanted: number,
-    warnings: string[],
+    { warnings, gaps }: Findings,
   ): ClusterFlush[] {
     const recent = new Set(this.#records.flatMap((records) => lastRecords(records, wanted)));
     const series = shards.map((flushes) =>
@@ -172,7 +178,7 @@ export class ClusterFlushes {
     );
     const flushes = [...current, ...others];
     if (flushes.length < wanted)
-      warnings.push(`The ${this.#sourceHas} only ${flushes.length || 1} of the ${wanted} flushes.`);
+      gaps.push(`The ${this.#sourceHas} only ${flushes.length || 1} of the ${wanted} flushes.`);
     if (flushes.length <= wanted) return flushes;
     const unordered = others.filter((flush) => !starts.some((start) => this.#precedes(start, flush)));
     if (unordered.flat().some(({ isRefilled }) => isRefilled) || mayBeIntended(flushes.flat(), flushes))

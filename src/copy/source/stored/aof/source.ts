@@ -16,7 +16,7 @@ import { asStranded } from "../../indexes.ts";
 import type { ValueDecoder } from "../../values.ts";
 import { readRdbFile } from "../rdb-file.ts";
 import { chooseCuts, type Cuts, cutText, type StopPoint } from "./cut.ts";
-import { flushText, timeText } from "./flushes.ts";
+import { type Findings, flushText, timeText } from "./flushes.ts";
 import { AofHistory } from "./history.ts";
 import { withLatestDataFirst } from "./latest-data.ts";
 import { DiskAof, type OpenAof } from "./open-aof.ts";
@@ -42,10 +42,10 @@ export async function openAofs(
   try {
     for (const aof of aofs) aof.open();
     const cluster = groupByShard(aofs);
-    const warnings: string[] = [];
+    const findings: Findings = { warnings: [], gaps: [] };
     const ordered = await Promise.all(cluster.shards.map(withLatestDataFirst));
-    const cuts = await chooseCuts(ordered, stop, scan, warnings);
-    return await replayCuts(cuts, cluster, { decoder, stop, warnings }, ui);
+    const cuts = await chooseCuts(ordered, stop, scan, findings);
+    return await replayCuts(cuts, cluster, { decoder, stop, ...findings }, ui);
   } finally {
     for (const aof of aofs) aof.close();
   }
@@ -69,7 +69,7 @@ export function progressOf(
 export async function replayCuts(
   { cuts, notes, doubt }: Cuts,
   cluster: AofCluster,
-  known: Pick<AofFacts, "decoder" | "stop" | "warnings" | "title">,
+  known: Pick<AofFacts, "decoder" | "stop" | "warnings" | "gaps" | "title">,
   ui: OperatorUi,
 ): Promise<StoredSource> {
   const hash = new Sha256();
@@ -87,8 +87,11 @@ export async function replayCuts(
   }
   const earliest = shards.filter(({ cut }, i) => cut.shard !== shards[i - 1]?.cut.shard);
   refuseUnknownOverlaps(earliest);
-  const warnings = [...known.warnings, ...gapsOf(earliest, cluster)];
-  const facts = { ...known, owners: cluster.owners, digest: hash.finish(), warnings, notes, doubt };
+  const lacking = {
+    gaps: [...known.gaps, ...failuresOf(earliest)],
+    missingSlots: missingSlotsOf(earliest, cluster),
+  };
+  const facts = { ...known, ...lacking, owners: cluster.owners, digest: hash.finish(), notes, doubt };
   const whole = new StoredAofs(earliest, facts, false);
   if (hasFlush) whole.flushed = new StoredAofs(shards, facts, true);
   return whole;
@@ -110,20 +113,18 @@ const hasOverlap = (a: ReplayedShard, b: ReplayedShard): boolean =>
     ([database, slots]) => !isEmptyBitmap(intersectionOf(slots, b.hashSlots.get(database) ?? emptyBitmap())),
   );
 
-function gapsOf(shards: readonly ReplayedShard[], { owners }: AofCluster): string[] {
+function missingSlotsOf(shards: readonly ReplayedShard[], { owners }: AofCluster): number[] {
   const masterIds = new Set(shards.map(({ cut }) => cut.shard.masterId));
-  const missing = masterIds.has(undefined)
-    ? 0
-    : owners.filter((id) => id !== undefined && !masterIds.has(id)).length;
-  const failures = shards
+  if (masterIds.has(undefined)) return [];
+  return owners.flatMap((id, slot) => (id === undefined || masterIds.has(id) ? [] : slot));
+}
+
+const failuresOf = (shards: readonly ReplayedShard[]): string[] =>
+  shards
     .filter(({ failedCommands }) => failedCommands > 0)
     .map(
       ({ cut, failedCommands }) => `${count(failedCommands, "command")} of ${cut.history.aof.path} failed.`,
     );
-  return missing === 0
-    ? failures
-    : [`The source lacks the AOFs for ${count(missing, "slot")} of the cluster.`, ...failures];
-}
 
 const versionText = ({ name, version }: StoredIndex): string =>
   `${version.counter} ${version.origin} ${name}`;
@@ -133,6 +134,8 @@ interface AofFacts {
   readonly decoder: ValueDecoder;
   readonly digest: string;
   readonly warnings: readonly string[];
+  readonly gaps: readonly string[];
+  readonly missingSlots: readonly number[];
   readonly stop: StopPoint | undefined;
   readonly notes: readonly string[];
   readonly doubt: string | undefined;
@@ -215,6 +218,8 @@ class StoredAofs implements StoredSource {
   async read(sink: KeySink): Promise<void> {
     this.#readBytes = 0;
     for (const warning of this.facts.warnings) sink.warning?.(printableLine(warning));
+    for (const gap of this.facts.gaps) sink.gap?.(printableLine(gap));
+    sink.missingSlots?.(this.facts.missingSlots);
     /** Only of the slots that have several suppliers. */
     const names = new Set<string>();
     /** The libraries of the shards that were not flushed. A flushed shard may have older versions of them. */
