@@ -1,5 +1,6 @@
 // Interfaces through which administrative commands (CLIENT, CONFIG, INFO, MEMORY, DEBUG, SHUTDOWN and others)
 // access the node's clients, configuration, statistics and persistence. Implemented in src/server.
+import type { User } from "../acl/users.ts";
 import type { HeapShape } from "../engine/shapes.ts";
 import type { Reply } from "../resp/reply.ts";
 import type { Client } from "./context.ts";
@@ -243,7 +244,7 @@ export interface Administration {
   /**
    * Returns the INFO text for the given lower-case section names. An empty set selects the default sections.
    */
-  info(sections: ReadonlySet<string>): string;
+  info(sections: ReadonlySet<string>, reader: User): string;
   memoryStats(): MemoryStats;
   /** Returns the engine's heap statistics by size class. */
   heapShape(): HeapShape;

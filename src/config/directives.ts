@@ -129,7 +129,7 @@ const network = {
   maxclients: count(10000, 1, 4294967295),
   requirepass: row(anyBytes(), ""),
   /** slotmesh only. */
-  "sentinel-signed-hellos": no(START),
+  "sentinel-signed-hellos": yes(START),
   "proto-max-bulk-len": row(memory({ min: 1048576 }), "512mb"),
   "client-query-buffer-limit": row(memory({ min: 1048576 }), "1gb"),
   "client-output-buffer-limit": row(

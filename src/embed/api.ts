@@ -53,7 +53,7 @@ export type AclUsers = Readonly<Record<string, string>>;
 /** Options for authentication and encryption. */
 export interface SecurityOptions {
   /**
-   * ACL users of every master and replica. Sentinels require no authentication. The default user stays open
+   * ACL users of every master and replica. Sentinels accept the same logins. The default user stays open
    * unless it is listed, as in `default: "off"`. In that case, `startCluster` and `startSentinels` add the user
    * `slotmesh-internal` for replication and their own commands. Default: only the default user.
    */
@@ -923,7 +923,7 @@ export interface SentinelsOptions extends SecurityOptions, InterceptOptions {
   readonly port?: number | undefined;
   /**
    * Configuration directives for every master and replica, but not for the sentinels. `requirepass` is also
-   * the default for `masterauth`. Default: none.
+   * the password of the sentinels, and the default for `masterauth`. Default: none.
    */
   readonly config?: Directives | AllDirectives | undefined;
   /**
@@ -972,6 +972,8 @@ export interface EmbeddedSentinels extends EmbeddedDeployment {
   readonly ioredisOptions: IoredisConnection & {
     readonly name: string;
     readonly sentinels: { host: string; port: number }[];
+    readonly sentinelUsername?: string;
+    readonly sentinelPassword?: string;
     readonly enableTLSForSentinelMode?: boolean;
     readonly sentinelTLS?: TlsCredentials;
   };

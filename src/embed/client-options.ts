@@ -62,21 +62,25 @@ export function sentinelClientOptions(
   name: string,
   nodes: readonly NodeHandle[],
   access: ClientAccess,
+  needsLogin: boolean,
 ): Pick<EmbeddedSentinels, ClientOptionName> {
   const sentinels = nodes.map(({ host, port }) => ({ host, port }));
   const { tls } = access;
+  const login = needsLogin ? access.login : {};
   return {
     ioredisOptions: {
       name,
       sentinels,
       ...ioredisConnection(access),
+      ...(login.username !== undefined && { sentinelUsername: login.username }),
+      ...(login.password !== undefined && { sentinelPassword: login.password }),
       ...(tls && { enableTLSForSentinelMode: true, sentinelTLS: { ...tls } }),
     },
     nodeRedisOptions: {
       name,
       sentinelRootNodes: sentinels,
       nodeClientOptions: nodeRedisConnection(access),
-      sentinelClientOptions: nodeRedisConnection({ tls, login: {} }),
+      sentinelClientOptions: nodeRedisConnection({ tls, login }),
     },
   };
 }

@@ -8,7 +8,7 @@ import { steadyMs } from "../io/clock.ts";
 import { CommandLink, withLink, withLinks } from "../client/command-link.ts";
 import { healthOf, isInSync } from "../admin/health/health.ts";
 import { makeNodeDirectories } from "../launch/node-directories.ts";
-import { masterName, sentinelFile } from "../launch/sentinel-files.ts";
+import { masterName, sentinelFile, withServerLogins } from "../launch/sentinel-files.ts";
 import { untilSentinelsReady } from "../admin/sentinel-queries.ts";
 import type { EmbeddedSentinels, NodeHandle, SentinelMaster, SentinelsOptions, TlsAccess } from "./api.ts";
 import { addClientOptions, sentinelClientOptions } from "./client-options.ts";
@@ -119,8 +119,9 @@ async function startSentinelDeployment(
     login,
   }));
   const { downAfterMs = 500 } = options;
-  const maySign = !/^(false|no)$/i.test(String(config?.["sentinel-signed-hellos"]));
-  const text = sentinelFile(watched, count, downAfterMs, maySign);
+  const isLenient = /^(false|no)$/i.test(String(config?.["sentinel-signed-hellos"]));
+  const file = sentinelFile(watched, count, downAfterMs) + (isLenient ? "sentinel-signed-hellos no\n" : "");
+  const text = withServerLogins(file, masterNodes[0]!.running.layers.access.acl.users, watched[0]!.login);
   const sentinels: EmbeddedNode[] = [];
   for (let i = 0; i < count; i++) {
     const dir = dirs[masters * (1 + replicas) + i]!;
@@ -165,8 +166,9 @@ function createSentinelsHandle(
     { ...sharedMethods(set, services), ...state.methods, stop },
   );
   const { name, nodes } = set.shards[0]!;
+  const needsLogin = set.sentinels[0]!.running.layers.access.acl.users.requiresAuthentication;
   return addClientOptions(handle, () =>
-    sentinelClientOptions(name, handle.sentinels, nodes[0]!.clientAccess),
+    sentinelClientOptions(name, handle.sentinels, nodes[0]!.clientAccess, needsLogin),
   );
 }
 

@@ -1,5 +1,5 @@
 // Writes and reads the configuration files of locally started sentinels and of the servers that they monitor.
-import { DEFAULT_USER } from "../acl/users.ts";
+import { DEFAULT_USER, type Users } from "../acl/users.ts";
 import { fileLines, fileText } from "../config/file-text.ts";
 import { readByteText, replaceFile } from "../io/disk.ts";
 import { bytesOf } from "../resp/byte-text.ts";
@@ -23,13 +23,11 @@ const FAILOVER_TIMEOUT_MS = 10_000;
 /**
  * Returns the text of a sentinel's configuration file.
  * @param sentinels the number of sentinels; the quorum is a majority of them
- * @param maySign false to omit `sentinel-signed-hellos yes` although the servers have a password
  */
 export function sentinelFile(
   masters: readonly MonitoredMaster[],
   sentinels: number,
   downAfterMs: number,
-  maySign: boolean,
 ): string {
   const lines = masters.flatMap(({ name, host, port, login }) => [
     `monitor ${name} ${host} ${port} ${majorityOf(sentinels)}`,
@@ -38,13 +36,38 @@ export function sentinelFile(
     `down-after-milliseconds ${name} ${downAfterMs}`,
     `failover-timeout ${name} ${FAILOVER_TIMEOUT_MS}`,
   ]);
-  const signs = maySign && masters.some(({ login }) => login.password !== "");
-  return (signs ? "sentinel-signed-hellos yes\n" : "") + lines.map((line) => `sentinel ${line}\n`).join("");
+  return lines.map((line) => `sentinel ${line}\n`).join("");
 }
 
-/** Returns true if a new sentinel may sign. It would ignore the existing sentinels that do not. */
-export const areAllSigning = (files: readonly string[]): boolean =>
-  files.every((text) => /^sentinel-signed-hellos\s+yes/im.test(fileText(text)));
+/** What a client needs to find a master and to follow its failovers. */
+const DISCOVERY_RULES = [
+  "&* +@connection +@pubsub -publish -@dangerous +info +role",
+  ...["get-master-addr-by-name", "master", "masters", "replicas", "slaves", "sentinels"].map(
+    (name) => `+sentinel|${name}`,
+  ),
+].join(" ");
+const ACCESS_LINE = /^\s*(user|requirepass|sentinel\s+sentinel-(user|pass))\s/i;
+
+/**
+ * Returns a sentinel's file with the logins of the servers in place of its own. A restricted user may only discover the
+ * servers, because a client that reconfigures a sentinel can obtain its passwords.
+ * @param login the credentials of the launcher, which the sentinels also present to each other
+ */
+export function withServerLogins(text: string, users: Users, login: Login): string {
+  const lines = fileLines(text).filter((line) => line !== "" && !ACCESS_LINE.test(line));
+  if (login.password !== "") {
+    const password = quoteIfNeeded(login.password);
+    if (login.name === DEFAULT_USER) lines.push(`requirepass ${password}`);
+    else
+      lines.push(`sentinel sentinel-user ${quoteIfNeeded(login.name)}`, `sentinel sentinel-pass ${password}`);
+    for (const { name, rules, isRestricted } of users.all()) {
+      const hashes = Array.from(rules.passwordHashes, (hash) => `#${hash}`);
+      const permissions = isRestricted && name !== login.name ? DISCOVERY_RULES : "~* &* +@all";
+      lines.push(["user", quoteIfNeeded(name), ...rules.flags, ...hashes, permissions].join(" "));
+    }
+  }
+  return lines.map((line) => `${line}\n`).join("");
+}
 
 export const majorityOf = (sentinels: number): number => Math.floor(sentinels / 2) + 1;
 

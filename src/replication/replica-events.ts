@@ -28,6 +28,8 @@ export interface ReplicaContext {
    * address. Undefined outside cluster mode.
    */
   readonly masterId: string | undefined;
+  /** The `REPLCONF capa` value that proves the passwords of this replica (acl/replica-proofs.ts), if it needs one. */
+  readonly proofs?: string | undefined;
   /** With `cluster-write-acks`, the text of EPOCHS_CAPABILITY. */
   readonly epochs?: string | undefined;
   /** True if this replica has data, and the cluster bus does not confirm that the master still has its address. */

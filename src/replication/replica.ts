@@ -342,7 +342,9 @@ export class ReplicaMachine {
     if (password !== undefined) ask("AUTH", "AUTH", ...(user === undefined ? [] : [user]), password);
     ask("REPLCONF listening-port", "REPLCONF", "listening-port", port);
     if (announceIp !== undefined) ask("REPLCONF ip-address", "REPLCONF", "ip-address", announceIp);
+    const { proofs } = this.context;
     const own = [
+      ...(proofs === undefined ? [] : ["capa", proofs]),
       ...(member === undefined ? [] : ["capa", MEMBER_CAPABILITY + member]),
       ...(masterId === undefined ? [] : ["capa", MASTER_CAPABILITY + masterId]),
       ...(epochs === undefined ? [] : ["capa", EPOCHS_CAPABILITY + epochs]),

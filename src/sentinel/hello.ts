@@ -16,10 +16,10 @@ const ID = /^[0-9a-f]{40}$/i;
  * Maximum number of known sentinels per master. Any client can publish hellos, so the list must be bounded.
  */
 const MAX_SENTINELS = 128;
-/** Any client can publish hellos, so it must not be able to fill the log. */
-const WARNING_INTERVAL_MS = 60_000;
 const REFUSALS: Readonly<Record<Exclude<HelloRefusal, "duplicate">, string>> = {
-  unsigned: "it is not signed. All sentinels need 'sentinel-signed-hellos yes' and the same password",
+  unsigned:
+    "it is not signed. All sentinels need the same password. While the set has sentinels of Redis or " +
+    "slotmesh 0.5.0, set 'sentinel-signed-hellos no'",
   signature: "its signature is wrong. All sentinels need the same sentinel-pass, requirepass or auth-pass",
   clock: "it is a replay, or the sender's clock differs by more than a minute",
 };
@@ -59,7 +59,7 @@ function readHello(state: SentinelState, text: string): Hello | undefined {
  */
 export function handleHello(step: StepContext, text: string): void {
   const { state, nowMs } = step;
-  const hello = readHello(state, state.signedHellos === undefined ? text : withoutSignature(text));
+  const hello = readHello(state, state.signedHellos?.isRequired === true ? withoutSignature(text) : text);
   if (hello === undefined || !admitHello(step, hello, text)) return;
   const { id, address, epoch, master, masterAddress: current, configEpoch } = hello;
   if (!master.sentinels.has(id) && master.sentinels.size >= MAX_SENTINELS) return;
@@ -85,21 +85,17 @@ export function handleHello(step: StepContext, text: string): void {
 
 /** Applies `sentinel-signed-hellos`. Returns false if the hello must be ignored. */
 function admitHello(step: StepContext, { id, address, master }: Hello, text: string): boolean {
-  const { state, nowMs } = step;
+  const { state } = step;
   const password = signingPassword(state, master);
-  if (state.signedHellos === undefined || password === "") return true;
+  if (state.signedHellos?.isRequired !== true || password === "") return true;
   const known = master.sentinels.get(id);
   const isKnown = known !== undefined && state.isSame(known.address, address);
   const refusal = state.signedHellos.check(password, text, `${id},${master.name}`, isKnown);
   if (refusal === undefined) return true;
-  if (
-    refusal !== "duplicate" &&
-    nowMs - (state.helloWarnedAtMs.get(refusal) ?? -Infinity) >= WARNING_INTERVAL_MS
-  ) {
-    state.helloWarnedAtMs.set(refusal, nowMs);
+  if (refusal !== "duplicate") {
     const sender = formatHostPort(address.host, address.port);
-    step.log(
-      "warning",
+    step.warnOccasionally(
+      refusal,
       `Ignoring a hello about ${master.name} in the name of ${sender}: ${REFUSALS[refusal]}`,
     );
   }

@@ -1,4 +1,4 @@
-// `sentinel-signed-hellos`: a hello proves that its sender knows the sentinels' password. Any client of a monitored
+// A hello proves that its sender knows the sentinels' password. Any client of a monitored
 // server may be able to publish a hello, and a sentinel sends its passwords to the addresses in it.
 //
 // A signed hello is `<hello>,<time in µs>,<HMAC of all that precedes>`. Other sentinels ignore a message with more
@@ -35,7 +35,11 @@ export class SignedHellos {
   /** The time of the newest accepted hello, by sender and master. SENTINEL RESET must not clear it. */
   readonly #newestUs = new Map<string, number>();
 
-  constructor(private readonly signer: Signer) {}
+  /** @param isRequired false to accept plain hellos. They are still signed, for the sentinels that require that. */
+  constructor(
+    private readonly signer: Signer,
+    readonly isRequired = true,
+  ) {}
 
   sign(password: string, hello: string): string {
     this.#lastSentUs = Math.max(this.#lastSentUs + 1, this.signer.nowUs());
@@ -72,18 +76,11 @@ export class SignedHellos {
 
 /** Returns the warnings about passwords that a client of a monitored server could obtain. */
 export function passwordWarnings(state: SentinelState): readonly string[] {
-  const masters = [...state.masters.values()];
-  const unsigned = masters.filter((master) => signingPassword(state, master) === "").map(({ name }) => name);
-  const hasPassword =
-    unsigned.length < masters.length || (state.settings.password || state.environment.password) !== "";
-  if (state.signedHellos === undefined && hasPassword)
-    return [
-      "Any user of a monitored server who may publish on __sentinel__:hello can make this sentinel send its " +
-        "passwords to another address. Set 'sentinel-signed-hellos yes' on all sentinels, or deny that channel " +
-        "to other users with the ACL rule 'resetchannels'.",
-    ];
-  if (state.signedHellos === undefined || unsigned.length === 0) return [];
+  const hasPassword = state.masters.values().some((master) => signingPassword(state, master) !== "");
+  if (state.signedHellos?.isRequired === true || !hasPassword) return [];
   return [
-    `sentinel-signed-hellos has no effect on ${unsigned.join(", ")}: set sentinel-pass, requirepass or auth-pass`,
+    "Any user of a monitored server who may publish on __sentinel__:hello can make this sentinel send its " +
+      "passwords to another address. Remove 'sentinel-signed-hellos no', or deny that channel " +
+      "to other users with the ACL rule 'resetchannels'.",
   ];
 }

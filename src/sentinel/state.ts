@@ -76,8 +76,8 @@ export class SentinelState {
    * send its vote to other sentinels.
    */
   isSaved = true;
-  /** The time of the last warning about an ignored hello, by its reason. */
-  readonly helloWarnedAtMs = new Map<string, number>();
+  /** The time of the last warning about an ignored hello or replica, by its reason. */
+  readonly warnedAtMs = new Map<string, number>();
   /** The last resolved IP address of each hostname. */
   readonly #addresses = new Map<string, string>();
   #maxAddresses = MAX_UNUSED_ADDRESSES;
@@ -86,7 +86,7 @@ export class SentinelState {
     readonly id: string,
     readonly environment: Environment,
     readonly scripts: ScriptQueue,
-    /** Defined with `sentinel-signed-hellos yes`. */
+    /** Without it, no hello is signed or checked. */
     readonly signedHellos?: SignedHellos,
   ) {}
 

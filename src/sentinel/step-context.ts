@@ -8,6 +8,8 @@ import { type Instance, masterOf } from "./instance.ts";
 import type { ChannelId } from "./link.ts";
 import type { SentinelState } from "./state.ts";
 
+const WARNING_INTERVAL_MS = 60_000;
+
 export class StepContext {
   nowMs = 0;
   effects: SentinelEffect[] = [];
@@ -35,6 +37,13 @@ export class StepContext {
 
   log(level: LogLevel, text: string): void {
     this.addEffect({ type: "log", level, text });
+  }
+
+  /** Limits the warnings of one kind, because a client of a monitored server can cause them. */
+  warnOccasionally(kind: string, text: string): void {
+    if (this.nowMs - (this.state.warnedAtMs.get(kind) ?? -Infinity) < WARNING_INTERVAL_MS) return;
+    this.state.warnedAtMs.set(kind, this.nowMs);
+    this.log("warning", text);
   }
 
   nextChannel(): ChannelId {

@@ -55,7 +55,7 @@ export function createLayers(
   const execution = createExecution({ base, connections, access, writes, pubsub });
   const persistence = createPersistence({ base, connections, writes, pubsub, execution });
   const core = { base, connections, writes, pubsub, execution, persistence };
-  const replication = createReplication(core);
+  const replication = createReplication({ ...core, access });
   const migration = createMigration({ ...core, replication });
   const cluster = createCluster({ ...core, access, replication, migration });
   const search = createSearch({ ...core, replication, migration, cluster });

@@ -2,6 +2,7 @@
 // a formation. A formation is either a cluster, or masters and replicas with sentinels. The supervisor
 // manages the node processes, which are called members. The formation decides each member's arguments, when
 // the members are ready, and when a stopped member may restart.
+import type { Users } from "../../acl/users.ts";
 import type { Login } from "../../admin/users/login.ts";
 import type { CommandLink } from "../../client/command-link.ts";
 import type { Target } from "../../client/resp-client.ts";
@@ -19,10 +20,15 @@ export interface Member {
   target(): Target;
 }
 
+export interface ServerMember extends Member {
+  /** Returns the users that the configuration defines. */
+  users(): Users;
+}
+
 /** Creates members. `file` is the member's own configuration file. */
 export interface MemberFactory {
-  server(port: number, dir: string, file: string): Member;
-  sentinel(port: number, dir: string, file: string): Member;
+  server(port: number, dir: string, file: string): ServerMember;
+  sentinel(port: number, dir: string, file: string, login: Login): Member;
 }
 
 export interface ReadyNode {

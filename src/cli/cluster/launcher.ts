@@ -1,5 +1,4 @@
 // Builds the command lines of a supervisor's processes, and the supervisor's connection settings.
-import { DEFAULT_USER } from "../../acl/users.ts";
 import { certificateDirectives, listenerDirectives, type LocalCertificates } from "../../launch/local-tls.ts";
 import type { CliAccess } from "../../admin/text/redis-cli.ts";
 import { credentialsOf, type Login } from "../../admin/users/login.ts";
@@ -20,7 +19,7 @@ import { fromUnicode } from "../../resp/byte-text.ts";
 import { quoteIfNeeded } from "../../resp/words.ts";
 import { requireReplicationAccess, supervisorLogin } from "./access.ts";
 import type { ClusterPlan } from "./cluster-plan.ts";
-import type { Member } from "./formation.ts";
+import type { Member, ServerMember } from "./formation.ts";
 import { flagsOf, isSecretFlag, nameOfFlag } from "./node-flags.ts";
 
 type LaunchPlan = Pick<ClusterPlan, "ports" | "host" | "replicas" | "directives" | "tls" | "hasMasterAuth"> &
@@ -68,7 +67,7 @@ export class Launcher {
     dir: string,
     file: string,
     ownDirectives: () => Readonly<Record<string, string>> = () => ({}),
-  ): Member {
+  ): ServerMember {
     const metrics = this.plan.metricsPorts?.[this.plan.ports.indexOf(port)];
     const metricsPort = metrics && { "metrics-port": String(metrics.port) };
     // The files are read again for each use, because the files and the cluster's settings can change.
@@ -77,10 +76,11 @@ export class Launcher {
     );
     const login = withLastValid(() => supervisorLogin(loadConfig(file, flags())));
     if (this.plan.replicas > 0) requireReplicationAccess(loadConfig(file, flags()));
-    return this.#member(port, dir, () => ["server", file, ...this.#hideSecrets(flags(), dir)], login);
+    const member = this.#member(port, dir, () => ["server", file, ...this.#hideSecrets(flags(), dir)], login);
+    return { ...member, users: () => configuredUsers(loadConfig(file, flags()), commandTable) };
   }
 
-  sentinel(port: number, dir: string, file: string): Member {
+  sentinel(port: number, dir: string, file: string, login: Login): Member {
     const { host, tls, directives } = this.plan;
     const flags = [
       ...this.#flags(tls?.directives ?? [], port),
@@ -89,7 +89,7 @@ export class Launcher {
       ...flagsOf({ bind: host, "bind-source-addr": host, "protected-mode": "no", dir }),
     ];
     const args = (): string[] => ["sentinel", file, ...this.#hideSecrets(flags, dir)];
-    return this.#member(port, dir, args, () => ({ name: DEFAULT_USER, password: "" }));
+    return this.#member(port, dir, args, () => login);
   }
 
   removeSecrets(): void {

@@ -10,12 +10,12 @@ import type { Target } from "../../client/resp-client.ts";
 import type { Formation, Member, MemberFactory, Ready, ReadyNode } from "./formation.ts";
 import { makeNodeConfiguration, makeNodeDirectories } from "../../launch/node-directories.ts";
 import {
-  areAllSigning,
   majorityOf,
   masterName,
   savedMasters,
   sentinelFile,
   setMaster,
+  withServerLogins,
 } from "../../launch/sentinel-files.ts";
 import { type ReplicationGroup, reportedMasters, untilSentinelsReady } from "../../admin/sentinel-queries.ts";
 
@@ -51,7 +51,7 @@ export class SentinelFormation implements Formation {
     const sentinelFiles = sentinelPorts.map((_, i) => `${dir}/sentinel-${i + 1}/sentinel.conf`);
     const existing = sentinelFiles.filter(exists).map(readByteText);
     const saved = savedMasters(existing);
-    const servers = ports.map((port, i): Member => {
+    const servers = ports.map((port, i) => {
       const own = dirs[i]!;
       const configuration = makeNodeConfiguration(own, file);
       this.#configurations.set(port, configuration);
@@ -67,12 +67,12 @@ export class SentinelFormation implements Formation {
     }));
     const sentinels = sentinelFiles.map((path, i) => {
       makeDirectory(directoryOf(path));
-      if (!exists(path))
-        replaceFile(
-          path,
-          bytesOf(sentinelFile(monitored, sentinelPorts.length, DOWN_AFTER_MS, areAllSigning(existing))),
-        );
-      return factory.sentinel(sentinelPorts[i]!, directoryOf(path), path);
+      const text = exists(path)
+        ? readByteText(path)
+        : sentinelFile(monitored, sentinelPorts.length, DOWN_AFTER_MS);
+      const { login } = monitored[0]!;
+      replaceFile(path, bytesOf(withServerLogins(text, servers[0]!.users(), login)));
+      return factory.sentinel(sentinelPorts[i]!, directoryOf(path), path, login);
     });
     return [...servers, ...sentinels];
   }

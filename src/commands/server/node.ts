@@ -40,7 +40,7 @@ export function time({ client, server }: Context, _args: Args, reply: Reply): vo
 export function info(ctx: Context, args: Args, reply: Reply): void {
   const sections = new Set<string>();
   for (let i = 1; i < args.count; i++) sections.add(lowerAscii(args.latin1(i)));
-  reply.verbatim("txt", bytesOf(ctx.server.admin.info(sections)));
+  reply.verbatim("txt", bytesOf(ctx.server.admin.info(sections, ctx.client.user)));
 }
 
 export function shutdown(ctx: Context, args: Args, reply: Reply): void {

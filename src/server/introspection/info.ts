@@ -1,6 +1,7 @@
 // INFO: sections of `field:value` lines. Names and order are those of Redis 7.0, so that tools can parse
 // them. Fields for features that slotmesh lacks (forks, I/O threads) are zero. The fields of Redis 8
 // follow at the end of their section.
+import type { User } from "../../acl/users.ts";
 import type { Config } from "../../config/config.ts";
 import { type Field, FieldRenderer, type Section } from "../../resp/info-fields.ts";
 
@@ -28,7 +29,9 @@ const NON_DEFAULT_SECTIONS = new Set(["Commandstats", "Latencystats"]);
 
 type SectionName = (typeof SECTION_NAMES)[number];
 /** For each section, a function that reads its current fields. */
-export type Sections<Name extends SectionName = SectionName> = Readonly<Record<Name, () => readonly Field[]>>;
+export type Sections<Name extends SectionName = SectionName> = Readonly<
+  Record<Name, (reader?: User) => readonly Field[]>
+>;
 
 export const ratio = (part: number, whole: number): string => (whole === 0 ? 0 : part / whole).toFixed(2);
 
@@ -58,8 +61,8 @@ export class Info {
     ]);
   }
 
-  #fieldsOf(name: SectionName, withRedis8: boolean): readonly Field[] {
-    const fields = name === "Threads" ? [] : this.sections[name]();
+  #fieldsOf(name: SectionName, withRedis8: boolean, reader?: User): readonly Field[] {
+    const fields = name === "Threads" ? [] : this.sections[name](reader);
     return withRedis8 ? fields.concat(this.redis8[name]?.() ?? []) : fields;
   }
 
@@ -67,7 +70,7 @@ export class Info {
    * Returns the reply, one character per byte.
    * @param requested lower-case section names; empty selects the default sections
    */
-  render(requested: ReadonlySet<string>): string {
+  render(requested: ReadonlySet<string>, reader?: User): string {
     const all = requested.has("all") || requested.has("everything");
     const byDefault = requested.size === 0 || requested.has("default");
     const withRedis8 = this.config.compatVersion === "8";
@@ -78,7 +81,7 @@ export class Info {
       if (!isWanted || !this.has(name) || (name === "Threads" && !withRedis8)) continue;
       // Redis 7.0 lacks Search and Hotkeys, so they appear only on request or while their feature is in use.
       if (name === "Search" && !isNamed && !this.indexes.isActive) continue;
-      const fields = this.#fieldsOf(name, withRedis8);
+      const fields = this.#fieldsOf(name, withRedis8, reader);
       if (name === "Hotkeys" && !isNamed && fields.length === 0) continue;
       text += `${text === "" ? "" : "\r\n"}# ${name}\r\n${renderer.render(fields)}`;
     }

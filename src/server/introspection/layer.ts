@@ -115,7 +115,7 @@ export function createIntrospection(lower: LowerLayers, shutdown: ShutdownContro
     get isReplica() {
       return role.isReplica;
     },
-    info: (names) => info.render(names),
+    info: (names, reader) => info.render(names, reader),
     latencyOf: (id) => latencyOf(stats, id),
     resetStatistics: () =>
       resetStatistics({

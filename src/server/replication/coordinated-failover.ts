@@ -1,6 +1,10 @@
 // FAILOVER swaps the roles of a master and a replica without losing writes. The master pauses writes until
 // the replica has caught up, becomes its replica, and promotes it with `PSYNC ... FAILOVER`. Neither node
 // accepts writes until the reply, so there are never two masters.
+import { mayReceiveLogin } from "../../acl/replica-proofs.ts";
+import type { Users } from "../../acl/users.ts";
+import type { Config } from "../../config/config.ts";
+import { bytesOf } from "../../resp/byte-text.ts";
 import type { FailoverRequest } from "../../commands/context.ts";
 import { after, soon, type Timer } from "../../io/clock.ts";
 import {
@@ -13,6 +17,7 @@ import {
   NO_FAILOVER,
   PSYNC_FAILOVER_TO_MASTER,
   PSYNC_FAILOVER_WRONG_REPLID,
+  ReplyError,
 } from "../../resp/errors.ts";
 import type { ReplicaLink } from "./replica-link.ts";
 import type { Log } from "../../io/serving/log.ts";
@@ -27,6 +32,7 @@ import type { ReplicationState } from "./state.ts";
 
 interface FailoverParts {
   readonly backlog: Backlog;
+  readonly config: Config;
   readonly log: Log;
   readonly master: ReplicationMaster;
   readonly pauses: Pauses;
@@ -34,8 +40,13 @@ interface FailoverParts {
   readonly role: NodeRole;
   readonly state: ReplicationState;
   readonly transitions: RoleTransitions;
+  readonly users: Users;
   readonly waiters: AckWaiters;
 }
+
+const NO_VERIFIED_REPLICA = new ReplyError(
+  "ERR FAILOVER would send masterauth to a replica that has not proved this password. Name a trusted replica with TO.",
+);
 
 export class CoordinatedFailover {
   #target: FailoverRequest["target"];
@@ -61,7 +72,7 @@ export class CoordinatedFailover {
       const link = this.#candidates()[0];
       if (link === undefined) throw FAILOVER_NOT_REPLICA;
       if (link.phase !== "online") throw FAILOVER_OFFLINE;
-    }
+    } else if (this.#candidates().length === 0) throw NO_VERIFIED_REPLICA;
     log.notice(`FAILOVER requested to ${this.#name}.`);
     state.failover = "waiting-for-sync";
     master.requestAcks();
@@ -113,9 +124,13 @@ export class CoordinatedFailover {
     const { replicas, types } = this.parts.master;
     if (target !== undefined)
       return replicas.filter(({ ip, port }) => ip === target.host && port === target.port);
+    const { config, users } = this.parts;
+    const password = config.text("masterauth");
+    const hashes = password === "" ? [] : [users.environment.hashPassword(bytesOf(password))];
+    const verified = replicas.filter((link) => mayReceiveLogin(users, link, hashes));
     // A replica acknowledges the commands that it has skipped, so its offset does not show that it lacks keys.
-    const confirmed = replicas.filter((link) => link.phase === "online" && !types.mayLack(link));
-    return confirmed.length > 0 ? confirmed : replicas;
+    const confirmed = verified.filter((link) => link.phase === "online" && !types.mayLack(link));
+    return confirmed.length > 0 ? confirmed : verified;
   }
 
   #syncedCandidate(): ReplicaLink | undefined {

@@ -1,6 +1,7 @@
 // Builds the replication layer: the master side, the replica side, and the transitions between the two roles.
 import type { BaseLayer } from "../base/layer.ts";
 import type { ConnectionsLayer } from "../connections/layer.ts";
+import type { AccessLayer } from "../access/layer.ts";
 import type { WritesLayer } from "../writes/layer.ts";
 import type { PubSubLayer } from "../pubsub/layer.ts";
 import type { ExecutionLayer } from "../execution/layer.ts";
@@ -24,6 +25,7 @@ import { WriteHold } from "./write-hold.ts";
 interface LowerLayers {
   readonly base: BaseLayer;
   readonly connections: ConnectionsLayer;
+  readonly access: AccessLayer;
   readonly writes: WritesLayer;
   readonly pubsub: PubSubLayer;
   readonly execution: ExecutionLayer;
@@ -51,7 +53,7 @@ export function createReplication(lower: LowerLayers): ReplicationLayer {
     stats,
     table,
   } = lower.base;
-  const { clients, replyBarrier, tls } = lower.connections;
+  const { clients, replyBarrier, tls, users } = lower.connections;
   const { changes, cron, frame, pauses } = lower.writes;
   const { blockedClients } = lower.pubsub;
   const { admission, functions, longScripts, scripting } = lower.execution;
@@ -100,7 +102,7 @@ export function createReplication(lower: LowerLayers): ReplicationLayer {
   const stream = new MasterStream({ backlog, clients, config, log, memory, role, state, storedCatalog });
   changes.log.add(new LocalWrites({ role, state, stream }));
   const replica = new ReplicationReplica(
-    { aof, backlog, conditions, config, log, master, persistence, role, state, stats, stream, tls },
+    { aof, backlog, conditions, config, log, master, persistence, role, state, stats, stream, tls, users },
     {
       aof,
       backlog,
@@ -117,6 +119,7 @@ export function createReplication(lower: LowerLayers): ReplicationLayer {
       storedCatalog,
     },
   );
+  lower.access.acl.usersChanged.on(() => (replica.mayHaveNewProofs = true));
   longScripts.suspended.on(() => replica.pauseInput());
   longScripts.finished.on(() => replica.resumeInput());
 
@@ -138,6 +141,7 @@ export function createReplication(lower: LowerLayers): ReplicationLayer {
   });
   const failover = new CoordinatedFailover({
     backlog,
+    config,
     log,
     master,
     pauses,
@@ -145,6 +149,7 @@ export function createReplication(lower: LowerLayers): ReplicationLayer {
     role,
     state,
     transitions,
+    users,
     waiters,
   });
   const position = new SavedPosition({
@@ -162,7 +167,7 @@ export function createReplication(lower: LowerLayers): ReplicationLayer {
   });
   const ackState = new SavedAckState({ position, state, stream });
   const replication = new NodeReplication(
-    { aof, backlog, conditions, config, cron, log, rdb, role },
+    { aof, backlog, conditions, config, cron, log, rdb, role, users },
     state,
     master,
     replica,

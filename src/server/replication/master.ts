@@ -1,6 +1,7 @@
 // The master side: accepts PSYNC and SYNC, and sends the RDB and the backlog to each replica. It also serves
 // the chained replicas of a replica.
 import { RDB_VERSION_NEWEST } from "../../../assembly/rdb/format.ts";
+import { PROOFS_CAPABILITY } from "../../acl/replica-proofs.ts";
 import type { Client, ReplicaSetting } from "../../commands/context.ts";
 import { soon, steadyMs } from "../../io/clock.ts";
 import { DiskError } from "../../io/disk.ts";
@@ -147,6 +148,7 @@ export class ReplicationMaster {
           link.pinnedDatabases = Number(fact.name.slice(PINNED_CAPABILITY.length)) || 0;
         if (fact.name.startsWith(MEMBER_CAPABILITY))
           link.member = parseReplicaIdentity(fact.name.slice(MEMBER_CAPABILITY.length));
+        if (fact.name.startsWith(PROOFS_CAPABILITY)) link.proofs = fact.name.slice(PROOFS_CAPABILITY.length);
         if (fact.name.startsWith(MASTER_CAPABILITY))
           link.masterId = fact.name.slice(MASTER_CAPABILITY.length);
         if (fact.name.startsWith(EPOCHS_CAPABILITY))

@@ -2,6 +2,7 @@
 //
 //   handshake -> waiting -> transferring -> awaitingAck -> online
 //       '----------------- (partial resync) ----------------^
+import type { User } from "../../acl/users.ts";
 import type { KnownEpochs } from "../../cluster/state/failover.ts";
 import { soon } from "../../io/clock.ts";
 import { type ModuleType, MODULE_TYPES } from "../../rdb/module-types.ts";
@@ -55,6 +56,8 @@ export class ReplicaLink implements ConnectedReplica {
   masterId: string | undefined;
   /** Replicas of earlier releases report no epochs. */
   epochs: KnownEpochs = { listEpoch: 0, masterEpoch: 0 };
+  /** See replica-proofs.ts. */
+  proofs = "";
   rdbOnly = false;
   withoutKeys = false;
   /** True if the link takes the snapshot at the end of a write hold. It shares no sync. */
@@ -91,6 +94,10 @@ export class ReplicaLink implements ConnectedReplica {
 
   get ip(): string {
     return this.address === "" ? this.client.connection.remoteAddress : this.address;
+  }
+
+  get user(): User {
+    return this.client.user;
   }
 
   becomeBackup(): void {

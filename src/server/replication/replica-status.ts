@@ -45,6 +45,7 @@ export function replicationFields(
   machine: ReplicaMachine,
   backlog: Backlog,
   config: Config,
+  isVerified: (link: ReplicaLink) => boolean,
 ): readonly Field[] {
   const isReplica = machine.master !== undefined;
   const hasDiverged = mayDifferFromStream && !hasHistory;
@@ -55,7 +56,10 @@ export function replicationFields(
     ...(isReplica ? masterLinkFields(machine, backlog.end, config, hasDiverged) : []),
     ["connected_slaves", replicas.length],
     ...(hasMinimum ? [["min_slaves_good_slaves", goodCount] satisfies Field] : []),
-    ...replicas.map((link, i): Field => [`slave${i}`, replicaStatus(link)]),
+    ...replicas.map((link, i): Field => [
+      `slave${i}`,
+      { ...replicaStatus(link), ...(!isVerified(link) && { unverified: 1 }) },
+    ]),
     ...types.fields(),
     ["master_failover_state", failover],
     ["master_replid", history.replId],

@@ -19,6 +19,8 @@ import type { LoadProgress } from "../persistence/stepped-load.ts";
 import { LinkStatistics } from "./link-statistics.ts";
 import { ReplicaLoader, type ReplicaLoaderParts } from "./replica-loader.ts";
 import { SyncedOffset } from "./synced-offset.ts";
+import { PROOFS_CAPABILITY, replicaProofsOf } from "../../acl/replica-proofs.ts";
+import { DEFAULT_USER, type Users } from "../../acl/users.ts";
 import type { Config } from "../../config/config.ts";
 import type { Log } from "../../io/serving/log.ts";
 import type { Backlog } from "../../replication/backlog.ts";
@@ -44,6 +46,17 @@ interface ReplicaParts {
   readonly state: ReplicationState;
   readonly stats: Stats;
   readonly stream: MasterStream;
+  readonly users: Users;
+}
+
+/** The bus authenticates the members of a cluster. */
+function proofsOf({
+  config,
+  state,
+  users,
+}: Pick<ReplicaParts, "config" | "state" | "users">): string | undefined {
+  const proofs = state.cluster ? "" : replicaProofsOf(users, config.text("masteruser") || DEFAULT_USER);
+  return proofs === "" ? undefined : PROOFS_CAPABILITY + proofs;
 }
 
 const closedEvent = ({ tls }: Connection): ReplicaEvent => ({
@@ -57,6 +70,9 @@ export class ReplicationReplica {
   readonly failoverReplied = new Emitter<[refusal: string | undefined]>();
   /** Set by the cluster to stop acknowledgements while another replica may be promoted. */
   isFenced = false;
+  /** Set when the users change. */
+  mayHaveNewProofs = false;
+  #sentProofs: string | undefined;
   /** Since the current master was set. */
   link = new LinkStatistics();
   #connection: Connection | undefined;
@@ -84,6 +100,7 @@ export class ReplicationReplica {
       this.isFenced || (stream.client === undefined ? aof.isBehind : aof.lacksBase);
     const isReading = (): boolean =>
       this.#connection?.isPaused !== true && (stream.client?.state ?? READY) === READY;
+    const takeProofs = (): string | undefined => (this.#sentProofs = proofsOf(parts));
     const bytesIfSet = (value: string): Uint8Array | undefined => (value === "" ? undefined : bytesOf(value));
     this.machine = new ReplicaMachine({
       get replId() {
@@ -112,6 +129,9 @@ export class ReplicationReplica {
       },
       get password() {
         return bytesIfSet(config.text("masterauth"));
+      },
+      get proofs() {
+        return takeProofs();
       },
       get timeoutMs() {
         return config.number("repl-timeout") * 1000;
@@ -195,6 +215,14 @@ export class ReplicationReplica {
 
   onAofSynced(): void {
     if (this.#getAckOffset !== undefined) this.#sendAck();
+  }
+
+  /** Reconnects if the passwords have changed, because only the handshake carries their proofs. */
+  renewProofs(): void {
+    if (!this.mayHaveNewProofs || !this.machine.isOnline) return;
+    this.mayHaveNewProofs = false;
+    if (proofsOf(this.parts) !== this.#sentProofs)
+      this.feed({ type: "closed", reason: "the passwords of this replica have changed" });
   }
 
   /**

@@ -7,6 +7,8 @@ import type { AckWaiters } from "./ack-waiters.ts";
 import type { CoordinatedFailover } from "./coordinated-failover.ts";
 import { replicationFields } from "./replica-status.ts";
 import type { RoleTransitions } from "./role-transitions.ts";
+import { mayReceiveLogin, type ReplicaCredentials } from "../../acl/replica-proofs.ts";
+import type { User, Users } from "../../acl/users.ts";
 import type { Config } from "../../config/config.ts";
 import type { Backlog } from "../../replication/backlog.ts";
 import type { Conditions } from "../base/conditions.ts";
@@ -32,6 +34,7 @@ interface ReplicationParts extends VectorUpdateParts {
   readonly config: Config;
   readonly cron: Cron;
   readonly role: NodeRole;
+  readonly users: Users;
 }
 
 export class NodeReplication implements Replication {
@@ -69,6 +72,7 @@ export class NodeReplication implements Replication {
     let ticks = 0;
     this.#timer = every(TICK_MS, () => {
       if (role.isReplica) {
+        this.replica.renewProofs();
         this.replica.feed({ type: "tick" });
         warnOfVectorUpdates(this.parts, this.state);
       }
@@ -137,8 +141,11 @@ export class NodeReplication implements Replication {
     return isLinkDown ? "NOMASTERLINK Can't SYNC while not connected with my master" : undefined;
   }
 
-  fields(): readonly Field[] {
-    const { backlog, config } = this.parts;
-    return replicationFields(this.state, this.master, this.replica.machine, backlog, config);
+  /** @param reader the user who asks. A replica that would learn this user's password from a login is marked. */
+  fields(reader?: User): readonly Field[] {
+    const { backlog, config, users } = this.parts;
+    const hashes = this.state.cluster ? [] : Array.from(reader?.rules.passwordHashes ?? []);
+    const isVerified = (link: ReplicaCredentials): boolean => mayReceiveLogin(users, link, hashes);
+    return replicationFields(this.state, this.master, this.replica.machine, backlog, config, isVerified);
   }
 }

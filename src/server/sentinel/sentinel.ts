@@ -101,10 +101,10 @@ export class Sentinel implements SentinelApi {
 
   #logPasswordRisks(): void {
     const { log, users } = this.parts;
-    for (const text of passwordWarnings(this.state)) log.warn(toUnicode(text));
+    for (const text of passwordWarnings(this.state)) log.warn(text);
     if ([...this.state.masters.values()].every(({ settings }) => settings.password === "")) return;
     log.notice(
-      "This sentinel sends auth-pass to every replica that a master lists: allow REPLCONF and PSYNC only to trusted users.",
+      "This sentinel sends auth-pass to every replica that a master of Redis or Valkey lists: there, allow REPLCONF and PSYNC only to trusted users.",
     );
     if (!users.requiresAuthentication && !users.default.isRestricted)
       log.notice("Any client of this sentinel can reconfigure it and obtain auth-pass: set requirepass.");
@@ -234,7 +234,7 @@ export function readState(config: Config, refuse: ConfigErrorHandler = throwConf
     },
     isExecutable: (path: string) => path !== "" && isExecutable(scriptPath(config, path)),
   };
-  const signedHellos = config.flag("sentinel-signed-hellos") ? new SignedHellos(helloSigner) : undefined;
+  const signedHellos = new SignedHellos(helloSigner, config.flag("sentinel-signed-hellos"));
   const state = new SentinelState(
     savedId(words) ?? randomHex(20),
     environment,

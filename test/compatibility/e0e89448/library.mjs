@@ -81,7 +81,7 @@ const timeoutMs = 60_000;
     timeoutMs,
   });
   const { tls, masters, sentinels } = set;
-  assert.deepEqual(await request({ ...sentinels[0], tls }, "PING"), ["+PONG"]);
+  assert.deepEqual(await request({ ...sentinels[0], tls }, "AUTH app secret", "PING"), ["+OK", "+PONG"]);
   assert.deepEqual(await request({ ...masters[0], tls }, "AUTH app secret", "ACL WHOAMI"), ["+OK", "app"]);
   await set.stop();
 }

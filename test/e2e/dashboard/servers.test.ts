@@ -88,7 +88,7 @@ test("a failover by Redis sentinels is one entry, and the first sentinel may sto
   expect(page.node(promoted)).toMatchObject({ role: "master", masterName: "mymaster" });
 });
 
-test("a Sentinel set whose servers alone need a password can be browsed and failed over", async () => {
+test("a Sentinel set with a password can be browsed and failed over", async () => {
   const port = await freePortRun(3);
   const shape = ["--sentinels", 1, "--port", port, "--sentinel-port", port + 2, "--requirepass", "secret"];
   const own = await openPage("cluster", "--dashboard", ...shape);

@@ -119,8 +119,9 @@ test("serves a sentinels' master, and warns about plain HTTP beyond loopback", a
   const shape = { sentinels: 1, replicas: 0, downAfterMs: 60_000 };
   await using set = await startSentinels({ ...shape, config: { requirepass: "secret" } });
   const { port } = set.sentinels[0]!;
-  expect((await run(commandOf(["rest", port]))).output).toContain("pass it with --master");
-  const child = await start(["rest", port, "--master", "mymaster", "--bind", "0.0.0.0"]);
+  expect((await run(commandOf(["rest", port]), { env: AUTH })).output).toContain("pass it with --master");
+  const env = { ...AUTH, SLOTMESH_SENTINEL_AUTH: "secret" };
+  const child = await start(["rest", port, "--master", "mymaster", "--bind", "0.0.0.0"], env);
   expect(child.output).toContain("warning: the HTTP API listens on 0.0.0.0 without TLS");
   await connect(child).set("key", "value");
   expect(await set.command("GET", "key")).toBe("value");

@@ -14,6 +14,7 @@ const dir = tempDir(scope);
 const aclfile = `${dir}/master.acl`;
 const PASSWORD = "hunter2";
 const FLAGS = { "cluster-enabled": "yes", masteruser: "peer", masterauth: PASSWORD };
+const WITH_REDIS = { "cluster-bus-port-protected-mode": "no" };
 const ALL = `on >${PASSWORD} ~* &* +@all`;
 const USERS = {
   ops: ALL,
@@ -48,7 +49,7 @@ async function connect(server: Server, user = "ops"): Promise<Client> {
 beforeAll(async () => {
   writeFileSync(aclfile, `user ops ${ALL}\nuser peer ${ALL}\nuser old on nopass\n`);
   [master, replica] = await Promise.all([
-    startSlotmesh(scope, { ...FLAGS, aclfile }),
+    startSlotmesh(scope, { ...FLAGS, ...WITH_REDIS, aclfile }),
     startRedis(scope, FLAGS, { config: ["acl-pubsub-default allchannels"] }),
   ]);
   await (await connect(master)).ok("ACL", "SETUSER", "default", "reset");
@@ -98,7 +99,7 @@ test("status reports users that differ, unless it may not list them", async () =
 });
 
 test("add-node refuses a replica that could not authenticate, and needs no file for applied users", async () => {
-  const added = await startSlotmesh(scope);
+  const added = await startSlotmesh(scope, WITH_REDIS);
   const add = () => cli("add-node", added.address, "--replica-of", "fewest", "--yes");
   expect(await add()).toMatch(/set its masteruser and masterauth.*exit 1/s);
   await (await added.connect()).ok("CONFIG", "SET", "masteruser", "peer", "masterauth", PASSWORD);

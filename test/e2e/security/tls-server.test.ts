@@ -178,7 +178,7 @@ test("a slotmesh sentinel and a Redis sentinel fail over TLS-only instances as n
   ];
   const options = { ...access, config: [...shared, ...lines.map((line) => `sentinel ${line}`)] };
   const sentinels = await Promise.all([
-    start(scope, "sentinel", [...slotmesh("bun"), "sentinel"], {}, options),
+    start(scope, "sentinel", [...slotmesh("bun"), "sentinel"], { "sentinel-signed-hellos": "no" }, options),
     start(scope, "redis-sentinel", ["sh", "-c", 'exec redis-server "$@" --sentinel', "sh"], {}, options),
   ]);
   const clients = await Promise.all(sentinels.map((sentinel) => sentinel.connect()));

@@ -1,7 +1,6 @@
 // Tests the two ways to start masters, replicas and sentinels together: `slotmesh cluster --sentinels` and
 // `startSentinels()`.
 import { expect, test } from "bun:test";
-import { readFileSync } from "node:fs";
 import { fileScope } from "../../support/cleanup.ts";
 import { Client } from "../../support/client.ts";
 import { eventually } from "../../support/eventually.ts";
@@ -22,8 +21,8 @@ import { tempDir } from "../../support/temp.ts";
 
 const scope = fileScope();
 
-async function open(port: number): Promise<Client> {
-  const client = await Client.open(port);
+async function open(port: number, password?: string, username?: string): Promise<Client> {
+  const client = await Client.open(port, { password, username });
   scope.defer(() => client.close());
   return client;
 }
@@ -45,7 +44,10 @@ async function startSet(
   const args = Object.entries(all).flatMap(([name, value]) => [`--${name}`, String(value)]);
   const child = spawn(scope, [process.execPath, MAIN, "cluster", ...args], { cwd: ROOT, group: true });
   await child.waitForOutput("ready in");
-  await shortenTilt([0, 1, 2].map((i) => ({ port: sentinelPort + i })));
+  await shortenTilt(
+    [0, 1, 2].map((i) => ({ port: sentinelPort + i })),
+    flags["requirepass"]?.toString(),
+  );
   return { child, port, sentinelPort };
 }
 
@@ -78,9 +80,7 @@ test("slotmesh cluster --sentinels: a killed master is failed over, and a restar
 test("a crashed master is restarted after its replica is promoted, and no key is lost", async () => {
   const flags = { requirepass: "a secret", "enable-debug-command": "yes", dir: tempDir(scope) };
   const { child, port } = await startSet(flags, await freePortRun(5), 2);
-  expect(readFileSync(`${flags.dir}/sentinel-1/sentinel.conf`, "utf8")).toContain(
-    "sentinel-signed-hellos yes",
-  );
+  expect(String(await (await open(port + 2)).ask("SENTINEL", "MASTERS"))).toContain("NOAUTH");
   const connect = async (to: number): Promise<Client> => {
     const client = await Client.open(to, { password: "a secret" });
     scope.defer(() => client.close());
@@ -108,7 +108,8 @@ test("startSentinels resolves after discovery is complete, and SIMULATE-FAILURE 
   });
   scope.defer(() => set.stop());
   const [first] = set.sentinels;
-  const client = await open(first!.port);
+  expect(String(await (await open(first!.port)).ask("SENTINEL", "MASTERS"))).toContain("NOAUTH");
+  const client = await open(first!.port, "secret");
   const fields = await fieldsOf(client, "master", "mymaster");
   expect([fields.get("num-slaves"), fields.get("num-other-sentinels"), fields.get("flags")]).toEqual([
     "2",
@@ -125,5 +126,15 @@ test("startSentinels resolves after discovery is complete, and SIMULATE-FAILURE 
   await client.ask("SENTINEL", "FAILOVER", "mymaster").catch(() => {}); // the sentinel may crash before it replies
   await eventually(() => crashed.length === 1, "the sentinel has crashed");
   expect(crashed).toEqual([first!.port]);
-  expect(await masterPort(await open(set.sentinels[1]!.port))).toBe(set.masters[0]!.port);
+  expect(await masterPort(await open(set.sentinels[1]!.port, "secret"))).toBe(set.masters[0]!.port);
 }, 120_000);
+
+test("sentinels accept the servers' users, and a restricted user cannot reconfigure them", async () => {
+  const users = { default: "off", app: "on >app-password ~* &* +@all -@dangerous" };
+  await using set = await startSentinels({ sentinels: 2, users, downAfterMs: LONG_DOWN_AFTER_MS });
+  const { port } = set.sentinels[0]!;
+  expect(String(await (await open(port)).ask("SENTINEL", "MASTERS"))).toContain("NOAUTH");
+  const app = await open(port, "app-password", "app");
+  expect(await masterPort(app)).toBe(set.masters[0]!.port);
+  expect(String(await app.ask("SENTINEL", "SET", "mymaster", "quorum", 1))).toContain("NOPERM");
+});

@@ -1,10 +1,10 @@
-// Tests `sentinel-signed-hellos` with real processes, against a user who publishes a hello on the master.
+// Tests sentinels as real processes, against a user who publishes a hello or announces a replica on the master.
 import { expect, test } from "bun:test";
 import { type AddressInfo, createServer } from "node:net";
 import { fileScope, type Scope } from "../../support/cleanup.ts";
 import { eventually } from "../../support/eventually.ts";
 import { MASTER, masterPort, startSentinel, untilWatching } from "../../support/replication/sentinels.ts";
-import { startRedis } from "../../support/servers.ts";
+import { startRedis, startSlotmesh } from "../../support/servers.ts";
 
 const scope = fileScope();
 
@@ -38,9 +38,7 @@ async function startMaster() {
 test("signing sentinels find each other and ignore a user's hello, and Redis's Sentinel finds them", async () => {
   const { master, user, trap, lines, forge } = await startMaster();
   const access = { password: "sentinel-secret" };
-  const sentinels = await Promise.all(
-    [0, 1].map(() => startSentinel(scope, "slotmesh", ["sentinel-signed-hellos yes", ...lines], access)),
-  );
+  const sentinels = await Promise.all([0, 1].map(() => startSentinel(scope, "slotmesh", lines, access)));
   await Promise.all(sentinels.map((sentinel) => untilWatching(sentinel, 1, 0)));
   await forge();
   for (const sentinel of sentinels) {
@@ -53,9 +51,9 @@ test("signing sentinels find each other and ignore a user's hello, and Redis's S
   await expect(user.must("REPLCONF", "listening-port", trap.port)).rejects.toThrow("NOPERM");
 });
 
-test("a sentinel without the option warns, and the manual's ACL rule stops the hello", async () => {
+test("a sentinel that accepts plain hellos warns, and the manual's ACL rule stops the hello", async () => {
   const { master, trap, lines, forge } = await startMaster();
-  const sentinel = await startSentinel(scope, "slotmesh", lines);
+  const sentinel = await startSentinel(scope, "slotmesh", ["sentinel-signed-hellos no", ...lines]);
   await sentinel.child.waitForOutput("can make this sentinel send its passwords");
   await sentinel.child.waitForOutput("allow REPLCONF and PSYNC only to trusted users");
   await sentinel.child.waitForOutput("Any client of this sentinel can reconfigure it");
@@ -63,4 +61,32 @@ test("a sentinel without the option warns, and the manual's ACL rule stops the h
   await eventually(async () => (await forge(), trap.text.includes("master-secret")), "the warning is true");
   await (await master.connect()).ok("ACL", "SETUSER", "app", "resetchannels", "&app:*");
   await expect(forge()).rejects.toThrow("NOPERM");
+});
+
+test("a sentinel logs in to a replica with the master's users, but not to an address that a client announces", async () => {
+  const config = [
+    "user replica on >replica-secret +psync +replconf +ping",
+    "masteruser replica",
+    "masterauth replica-secret",
+  ];
+  const start = (flags = {}) =>
+    startSlotmesh(
+      scope,
+      { "cluster-enabled": "no", "repl-diskless-sync-delay": 0, ...flags },
+      { config, password: "master-secret" },
+    );
+  const master = await start();
+  const replica = await start({ replicaof: `127.0.0.1 ${master.port}` });
+  const trap = await recorder(scope);
+  const client = await master.connect({ username: "replica", password: "replica-secret" });
+  await client.ok("REPLCONF", "listening-port", trap.port);
+  await client.must("PSYNC", "?", -1);
+  const sentinel = await startSentinel(scope, "slotmesh", [
+    `sentinel monitor ${MASTER} 127.0.0.1 ${master.port} 1`,
+    `sentinel auth-pass ${MASTER} master-secret`,
+  ]);
+  await sentinel.child.waitForOutput(`Ignoring the replica 127.0.0.1:${trap.port}`);
+  await sentinel.child.waitForOutput(`+slave slave 127.0.0.1:${replica.port}`);
+  await untilWatching(sentinel, 0, 1);
+  expect(trap.text).toBe("");
 });

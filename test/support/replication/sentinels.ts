@@ -137,9 +137,12 @@ export async function masterPort(client: Client): Promise<number> {
  * Shortens TILT mode to 100 ms. After 30 seconds of it, a sentinel notices a dead master so late that it finds
  * every replica outdated, and never fails over.
  */
-export async function shortenTilt(sentinels: readonly Pick<Server, "port">[]): Promise<void> {
+export async function shortenTilt(
+  sentinels: readonly Pick<Server, "port">[],
+  password?: string,
+): Promise<void> {
   for (const { port } of sentinels) {
-    const client = await Client.open(port);
+    const client = await Client.open(port, { password });
     await client.ok("SENTINEL", "DEBUG", "tilt-period", 100).finally(() => client.close());
   }
 }

@@ -1,6 +1,5 @@
 // Tests `sentinel-signed-hellos`: which hellos a sentinel accepts, what it publishes, and when it warns.
 import { expect, test } from "bun:test";
-import { areAllSigning, sentinelFile } from "../../../src/launch/sentinel-files.ts";
 import { readLine } from "../../../src/sentinel/configuration.ts";
 import { sendHello } from "../../../src/sentinel/connections.ts";
 import { handleHello } from "../../../src/sentinel/hello.ts";
@@ -33,7 +32,7 @@ class TestSentinel {
   ) {
     this.clockMs = clockMs;
     const environment = { port: 26_379, password: requirepass, isExecutable: () => true };
-    const signed = signs ? new SignedHellos({ ...helloSigner, nowUs: () => this.clockMs * 1000 }) : undefined;
+    const signed = new SignedHellos({ ...helloSigner, nowUs: () => this.clockMs * 1000 }, signs);
     this.state = new SentinelState(digit.repeat(40), environment, new ScriptQueue(), signed);
     for (const line of [`announce-ip 10.0.1.${digit}`, "monitor m 10.0.0.1 6379 1", ...lines])
       expect(readLine(this.state, line.split(" "), START_MS)).toBeUndefined();
@@ -84,8 +83,9 @@ test.each<[string, Options, Options, boolean]>([
     true,
   ],
   ["no password", { requirepass: "" }, { requirepass: "" }, true],
-  ["a receiver without the option", {}, { signs: false }, true],
-  ["a sender without the option", { signs: false }, {}, false],
+  ["a receiver that accepts plain hellos", {}, { signs: false }, true],
+  ["a sender that accepts plain hellos", { signs: false }, {}, true],
+  ["a sender without a password", { requirepass: "" }, {}, false],
   ["another requirepass", { requirepass: "other" }, {}, false],
   [
     "a sender that knows only auth-pass",
@@ -158,27 +158,10 @@ test("a known sentinel announces failovers with a wrong clock, and after a resta
 test.each<[Options, string | undefined]>([
   [{}, undefined],
   [{ signs: false, requirepass: "" }, undefined],
-  [{ signs: false }, "sentinel-signed-hellos yes"],
-  [{ signs: false, requirepass: "", lines: authPass("a") }, "sentinel-signed-hellos yes"],
-  [{ requirepass: "" }, "has no effect on m"],
+  [{ signs: false }, "sentinel-signed-hellos no"],
+  [{ signs: false, requirepass: "", lines: authPass("a") }, "sentinel-signed-hellos no"],
+  [{ requirepass: "" }, undefined],
 ])("the warning at the start with %j", (options, text) => {
   const expected = text === undefined ? [] : [expect.stringContaining(text)];
   expect(passwordWarnings(new TestSentinel("1", options).state)).toEqual(expected);
-});
-
-test("a launcher signs if there is a password, unless the group has a sentinel that does not", () => {
-  const fileFor = (password: string, ...others: string[]): string =>
-    sentinelFile(
-      [{ name: "m", host: "127.0.0.1", port: 1, login: { name: "default", password } }],
-      3,
-      1,
-      areAllSigning(others),
-    );
-  const files = [fileFor("pw"), fileFor("pw", fileFor("pw")), fileFor(""), fileFor("pw", fileFor(""))];
-  expect(files.map((text) => text.includes("sentinel-signed-hellos yes"))).toEqual([
-    true,
-    true,
-    false,
-    false,
-  ]);
 });

@@ -14,7 +14,7 @@ export function peerSections(parts: PeerParts): Sections<"Clients" | "Replicatio
   const { cluster, config, replication, sentinel } = parts;
   return {
     Clients: () => clientFields(parts),
-    Replication: () => replication.fields(),
+    Replication: (reader) => replication.fields(reader),
     Cluster: () =>
       cluster === undefined
         ? [["cluster_enabled", 0]]

@@ -1,0 +1,66 @@
+// A client that may replicate announces an address of its own, to which sentinels and FAILOVER would send a password.
+import { expect } from "bun:test";
+import type { Simulation } from "../../io/simulation.ts";
+import { type Connection, PORT } from "../connection.ts";
+import type { Server } from "../server.ts";
+import { scenario, startStandalone } from "../steps.ts";
+
+const REPLICATION = ["+psync", "+replconf", "+ping"];
+const FALSE_PORT = 7777;
+
+async function startWithUsers(sim: Simulation, number: number): Promise<Server> {
+  const server = await startStandalone(sim, number, {
+    masteruser: "replica",
+    masterauth: "replica-password",
+  });
+  await server.must("ACL", "SETUSER", "replica", "on", ">replica-password", ...REPLICATION);
+  await server.must("ACL", "SETUSER", "backup", "on", ">backup-password", ...REPLICATION);
+  await server.must("ACL", "SETUSER", "sentinel", "on", ">sentinel-password", "+info");
+  return server;
+}
+
+async function logIn(server: Server, user: string, password = `${user}-password`): Promise<Connection> {
+  const connection = server.connect();
+  await connection.must("AUTH", user, password);
+  return connection;
+}
+
+async function announceFalseReplica(sim: Simulation, master: Server, user: string): Promise<void> {
+  const client = await logIn(master, user);
+  await client.must("REPLCONF", "listening-port", FALSE_PORT, "capa", "slotmesh-proofs=0");
+  void client.call("PSYNC", "?", -1).catch(() => {});
+  await sim.until("the client is listed", async () =>
+    String(await master.must("INFO")).includes(`port=${FALSE_PORT}`),
+  );
+}
+
+async function isVerified(reader: Connection, port: number): Promise<boolean | undefined> {
+  const lines = String(await reader.must("INFO", "replication")).split("\r\n");
+  const line = lines.find((each) => each.includes(`,port=${port},`));
+  return line === undefined ? undefined : !line.includes("unverified=1");
+}
+
+scenario(
+  "a master marks a replica that has only the replicas' password, but not a node with its users",
+  async (sim) => {
+    const [master, replica] = [await startWithUsers(sim, 1), await startWithUsers(sim, 2)];
+    const sentinel = await logIn(master, "sentinel");
+    await replica.must("REPLICAOF", master.host, PORT);
+    await sim.until("the replica is verified", async () => (await isVerified(sentinel, PORT)) === true);
+
+    await master.must("ACL", "SETUSER", "sentinel", "resetpass", ">rotated");
+    expect(await isVerified(sentinel, PORT)).toBe(false);
+    await replica.must("ACL", "SETUSER", "sentinel", "resetpass", ">rotated");
+    await sim.until("the replica is verified again", async () => (await isVerified(sentinel, PORT)) === true);
+
+    await announceFalseReplica(sim, master, "replica");
+    expect(await isVerified(sentinel, FALSE_PORT)).toBe(false);
+  },
+);
+
+scenario("FAILOVER does not choose a client that lacks masterauth", async (sim) => {
+  const master = await startWithUsers(sim, 1);
+  await announceFalseReplica(sim, master, "backup");
+  expect(await master.call("FAILOVER")).toContain("has not proved this password");
+  expect(await master.must("SET", "key", "value")).toBe("OK");
+});
