@@ -20,6 +20,7 @@ interface ExecParts extends Parts<
   | "reply"
   | "output"
   | "changes"
+  | "clients"
   | "gates"
   | "generations"
   | "stats"
@@ -88,6 +89,7 @@ export class Exec {
     reply.protocol = client.protocol;
     if (!transactions.mayRun(client, transaction)) {
       this.parts.generations.revealAll(); // the abort reveals a write to a watched key
+      this.parts.clients.requireAcksFor(client);
       return reply.nullArray();
     }
     if (!this.parts.requests.reserveArgv(transaction.queue.maxArgumentCount)) throw OUT_OF_MEMORY;

@@ -117,6 +117,7 @@ export function createExecution(lower: LowerLayers): ExecutionLayer {
     acl,
     admission,
     changes,
+    clients,
     errors,
     gates,
     generations,

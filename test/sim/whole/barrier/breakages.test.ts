@@ -207,5 +207,6 @@ test("the checker notices if a reply overtakes an earlier one on its connection"
       return call();
     });
   const failure = failureOf("a single server", apply, (bed) => runVersions(bed, {}));
-  expect(String(failure)).toContain("is out of order");
+  // If the first such reply is the ECHO of a version, it is also a leak.
+  expect(String(failure)).toMatch(/is out of order|has not synced/);
 });

@@ -1,5 +1,6 @@
 // Runs every case once, in rounds whose order, pairs and observers depend on the seed.
 import type { Counts } from "../chaos/run.ts";
+import type { Server } from "../server.ts";
 import { type Case, CASES, STORAGE_CASES } from "./cases.ts";
 import { OBSERVERS } from "./observers.ts";
 import { Round } from "./round.ts";
@@ -10,17 +11,16 @@ import { LIBRARY } from "./wrappers.ts";
 const SLOW_FSYNC_MS = 400;
 const STORAGE_CASE_COUNT = 2;
 
-/** Makes the disk of at least one in-sync server slow. */
-export async function prepareRounds({ sim: { random }, master, inSync }: Testbed): Promise<void> {
-  for (const { volume } of random.shuffle(inSync).slice(0, random.between(1, inSync.length)))
-    volume.fsyncMs = SLOW_FSYNC_MS;
+/** Makes the disks of some servers slow. */
+export async function prepareRounds({ master }: Testbed, slow: readonly Server[] = [master]): Promise<void> {
+  for (const { volume } of slow) volume.fsyncMs = SLOW_FSYNC_MS;
   // This write also lets the node measure the disk, so that it no longer blocks during an fsync.
   await master.must("FUNCTION", "LOAD", "REPLACE", LIBRARY);
 }
 
 export async function runCases(bed: Testbed, counts: Counts): Promise<void> {
   const { random } = bed.sim;
-  await prepareRounds(bed);
+  await prepareRounds(bed, random.shuffle(bed.inSync).slice(0, random.between(1, bed.inSync.length)));
   const cases = [...CASES, ...random.shuffle(STORAGE_CASES).slice(0, STORAGE_CASE_COUNT)];
   const left = random.shuffle(cases.filter((each) => each.needsDatabases !== true || bed.peer === undefined));
   for (let number = 1; left.length > 0; number++) {

@@ -311,7 +311,8 @@ export const CASES: readonly Case[] = [
     name: "a replaced function",
     setup: [library("old")],
     change: [library("new")],
-    reads: ["FCALL % 0", "FCALL_RO % 1 @a", "FUNCTION LIST LIBRARYNAME % WITHCODE"],
+    // FUNCTION LIST waits for replicas only on a connection that has used a key.
+    reads: ["FCALL % 0", "FCALL_RO % 1 @a", "EXISTS @a; FUNCTION LIST LIBRARYNAME % WITHCODE"],
     isUnwrapped: true,
   },
   {

@@ -12,7 +12,7 @@ for (const deployment of DEPLOYMENTS)
   scenario(`${deployment} answers reads of other keys while an fsync is stalled`, async (sim) => {
     const bed = await startTestbed(sim, deployment);
     const { master, inSync } = bed;
-    await prepareRounds(bed);
+    await prepareRounds(bed, inSync);
     await master.must("SET", UNTOUCHED, "old");
     for (const { volume } of inSync) volume.fsyncMs = STALL_MS;
     const point = new CommitPoint(inSync);

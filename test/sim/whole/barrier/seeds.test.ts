@@ -2,8 +2,10 @@
 import { expect } from "bun:test";
 import type { Counts } from "../chaos/run.ts";
 import { scenario } from "../steps.ts";
-import { runCases } from "./cases-run.ts";
+import { prepareRounds, runCases } from "./cases-run.ts";
+import { CASES } from "./cases.ts";
 import { OBSERVERS } from "./observers.ts";
+import { Round } from "./round.ts";
 import { DEPLOYMENTS, startTestbed } from "./testbed.ts";
 import { runVersions } from "./versions.ts";
 
@@ -25,3 +27,23 @@ for (const deployment of DEPLOYMENTS) {
     expect(counts["sentVersions"]).toBeGreaterThan(500);
   });
 }
+
+scenario(
+  "pushes and an aborted EXEC wait for a slow replica, also if the client has used no key",
+  async (sim) => {
+    const bed = await startTestbed(sim, "a cluster with cluster-write-acks 1");
+    await prepareRounds(
+      bed,
+      bed.inSync.filter((server) => server !== bed.master),
+    );
+    const counts: Counts = {};
+    await new Round(
+      bed,
+      1,
+      CASES.filter(({ name }) => name === "a watched key"),
+      OBSERVERS,
+      counts,
+    ).run();
+    expect(counts["output to a BCAST client"]).toBeGreaterThan(0);
+  },
+);
