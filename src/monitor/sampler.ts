@@ -10,6 +10,7 @@ import { sentinelSource } from "./sentinel-source.ts";
 import { snapshotOf } from "./snapshot.ts";
 import type { MonitorTarget, LocatedMember, NodeAddress, Report, Source, Topology } from "./source.ts";
 import { StandaloneSource } from "./standalone-source.ts";
+import { TrustedAddresses, UNTRUSTED } from "./trusted-addresses.ts";
 
 /** A snapshot waits this long for the slowest node. A later answer appears in the next snapshot. */
 const ANSWER_WAIT_MS = 300;
@@ -33,11 +34,13 @@ export class Sampler {
   #source: Source<Report>;
   /** Probes by address. */
   readonly #probes = new Map<string, Probe>();
+  readonly #trusted: TrustedAddresses;
   #topology = NO_TOPOLOGY;
 
   constructor(private readonly deployment: MonitorTarget) {
     const { kind, seeds } = deployment;
     this.kind = kind;
+    this.#trusted = new TrustedAddresses(deployment);
     this.#source = {
       cluster: clusterSource,
       sentinel: sentinelSource,
@@ -48,11 +51,12 @@ export class Sampler {
   /** @param ids the members to poll. Default: all. The other members keep their latest results. */
   async sample(ids?: ReadonlySet<string>): Promise<Snapshot> {
     const chosen = this.#topology.members.filter(({ id }) => ids?.has(id) ?? true);
-    const addresses = chosen.map(({ address }) => address);
+    const addresses = chosen.map(({ address }) => address).filter(this.#mayConnect);
     const isStarting = this.#probes.size === 0;
     await this.#poll(isStarting ? [...this.deployment.seeds, ...addresses] : addresses);
     if (this.#reports.some(({ hasJoinedCluster }) => hasJoinedCluster)) return await this.#sampleAsCluster();
     for (let round = 0; round < DISCOVERY_ROUNDS; round++) {
+      await this.#verifyReplicas();
       const discovered = this.#addresses.filter((address) => !this.#probes.has(addressText(address)));
       if (discovered.length > 0) await this.#poll(discovered);
     }
@@ -65,8 +69,9 @@ export class Sampler {
     const { address } = this.#topology.members.find((member) => member.id === id) ?? {};
     if (address === undefined) return undefined;
     const { link, result } = this.#probes.get(addressText(address)) ?? {};
-    // Another node answers there. Port 0 makes requests fail, as for a node that the cluster has flagged `noaddr`.
-    if (result?.kind === "reachable" && result.report.id !== id)
+    const isOtherNode = result?.kind === "reachable" && result.report.id !== id;
+    // Port 0 makes requests fail, as for a node that the cluster has flagged `noaddr`.
+    if (isOtherNode || !this.#mayConnect(address))
       return { link: undefined, target: this.deployment.targetOf({ ...address, port: 0 }) };
     // The link may use the node's hostname. Its credentials may be outdated.
     return {
@@ -81,7 +86,20 @@ export class Sampler {
   }
 
   get #addresses(): NodeAddress[] {
-    return this.#topology.members.map(({ address }) => address);
+    return this.#topology.members.map(({ address }) => address).filter(this.#mayConnect);
+  }
+
+  /** The nodes of a cluster have proved themselves on the bus. */
+  readonly #mayConnect = (address: NodeAddress): boolean =>
+    this.kind === "cluster" || this.#trusted.has(address);
+
+  async #verifyReplicas(): Promise<void> {
+    if (this.kind === "cluster") return;
+    const linkTo = (address: NodeAddress): CommandLink | undefined => {
+      const probe = this.#probes.get(addressText(address));
+      return probe?.result.kind === "reachable" ? probe.link : undefined;
+    };
+    await finishesWithin(ANSWER_WAIT_MS, this.#trusted.update(this.#topology.members, linkTo));
   }
 
   get #reports(): Report[] {
@@ -126,6 +144,7 @@ export class Sampler {
   }
 
   #resultOf({ id, address }: LocatedMember): ProbeResult {
+    if (!this.#mayConnect(address)) return UNTRUSTED;
     const result = this.#probes.get(addressText(address))?.result ?? NO_ANSWER;
     if (result.kind !== "reachable" || result.report.id === id) return result;
     return { kind: "unreachable", reason: "another node answers at its address" };

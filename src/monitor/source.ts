@@ -14,6 +14,8 @@ export interface MonitorTarget {
   readonly kind: Snapshot["kind"];
   /** The servers or sentinels through which the other nodes are discovered. */
   readonly seeds: readonly NodeAddress[];
+  /** Further addresses that may receive the password, although no master has verified them. */
+  readonly trusted?: readonly Address[];
   /** Adds credentials and TLS settings. Called for each new connection. */
   readonly targetOf: (address: NodeAddress) => Target;
 }

@@ -9,7 +9,7 @@ import { TlsSettingError } from "../../io/tls/settings.ts";
 import { bytesOf, toUnicode } from "../../resp/byte-text.ts";
 import { chooseEntry } from "./entry-choice.ts";
 import type { Flags } from "./flags.ts";
-import { type Profile, profileOf } from "./profile.ts";
+import { type Profile, profileOf, requireListed } from "./profile.ts";
 import { isUrl, parseServerUrl, type ServerUrl } from "./server-url.ts";
 
 /** The flag of each TLS setting. */
@@ -39,7 +39,7 @@ export function readEntries(flags: Flags, address = flags.value("port")): readon
   const usualPort = (listed.find((each) => each.host === host) ?? listed[0])?.port ?? 8001;
   const [first = parseAddress(toUnicode(address ?? String(usualPort)), host ?? "127.0.0.1"), ...others] =
     address === undefined && host === undefined ? listed : [];
-  const login = readLogin(flags, "", profile);
+  const login = readLogin(flags, "", first, profile);
   const targetOf = (each: Address): Target => ({ ...each, ...login });
   return [targetOf(first), ...others.map(targetOf)];
 }
@@ -58,7 +58,7 @@ export function readServer(flags: Flags, address: string, prefix: Prefix = "", u
   const profile = usesProfile && prefix === "" ? profileOf(flags) : undefined;
   // The password of a profile with TLS must not travel in clear text.
   const isDowngrade = url?.isTls === false && !flags.has("tls") && profile?.isTls === true;
-  const login = readLogin(flags, prefix, isDowngrade ? undefined : profile, url);
+  const login = readLogin(flags, prefix, { host, port }, isDowngrade ? undefined : profile, url);
   return { host, port, ...login, ...(tlsAdvice && { tlsAdvice }), ...(prefix ? { role: "source" } : {}) };
 }
 
@@ -81,6 +81,7 @@ const readPassword = (flags: Flags, prefix: Prefix): string =>
 function readLogin(
   flags: Flags,
   prefix: Prefix,
+  address: Address,
   profile?: Profile,
   url?: ServerUrl,
 ): Omit<Target, "host" | "port"> {
@@ -89,6 +90,7 @@ function readLogin(
   const username = url?.username ?? flags.text(`${prefix}user`) ?? (url?.password ? undefined : profileUser);
   const isProfileUser = (username ?? "default") === (profileUser ?? "default");
   const profilePassword = isProfileUser && !hasOwnPassword ? profile?.password() : undefined;
+  if (profilePassword !== undefined) requireListed(profile!, address);
   const password = url?.password ?? profilePassword ?? readPassword(flags, prefix);
   return {
     username,

@@ -39,6 +39,16 @@ export function profileOf(flags: Flags): Profile | undefined {
 export const isInProfile = (flags: Flags, word: string): boolean =>
   profileOf(flags)?.addresses.some((address) => addressText(address) === toUnicode(word)) === true;
 
+/** Throws an OperatorError unless the profile's password may go to the address. A profile without addresses allows all. */
+export function requireListed({ name, addresses }: Profile, address: Address): void {
+  const text = addressText(address);
+  if (addresses.length === 0 || addresses.map(addressText).includes(text)) return;
+  throw new OperatorError(
+    `the profile ${name} does not list ${text}, so its password is not sent there. If that server belongs to the profile's ` +
+      `deployment, add the line 'address ${text}'. Otherwise omit --profile, and unset SLOTMESH_PROFILE`,
+  );
+}
+
 /** An error never quotes a line, which may contain a password. */
 function readProfile(name: string): Profile {
   const lines = fileLines(readOrExplain(name, "the profile"));

@@ -1,22 +1,26 @@
 // Implements `slotmesh dashboard`: serves the dashboard for a running server, cluster or Sentinel set until Ctrl-C.
+import { parseAddress } from "../../admin/live-cluster.ts";
 import { type Credentials, discover } from "../../monitor/discovery.ts";
 import { Dashboard } from "../../http/dashboard.ts";
 import { environmentBytes, exit, onSignal, print } from "../../io/process.ts";
-import { textOrBytes } from "../../resp/byte-text.ts";
+import { textOrBytes, toUnicode } from "../../resp/byte-text.ts";
 import { readEntry, readServer } from "../command-line/connection.ts";
 import { Flags, usageError } from "../command-line/flags.ts";
+import { profileOf } from "../command-line/profile.ts";
 import { isUrl } from "../command-line/server-url.ts";
 
 /** @param args the arguments after `dashboard`, as byte strings (one character per byte) */
 export async function runDashboard(args: readonly string[]): Promise<void> {
   const flags = new Flags("dashboard", args);
   const [address, ...more] = flags.words;
-  if (more.length > 0) throw usageError("dashboard", "expected at most one address");
+  if (more.some(isUrl)) throw usageError("dashboard", "only the first address may be a URL");
   const options = { port: readHttpPort(flags), canChange: flags.has("allow-changes") };
   const entry =
     address !== undefined && isUrl(address) ? readServer(flags, address) : await readEntry(flags, address);
   const deployment = await discover(entry, readSentinelCredentials(flags));
-  const dashboard = await Dashboard.start(deployment, options);
+  const named = more.map((word) => parseAddress(toUnicode(word), entry.host));
+  const trusted = [...named, ...(profileOf(flags)?.addresses ?? [])];
+  const dashboard = await Dashboard.start({ ...deployment, trusted }, options);
   for (const signal of ["SIGINT", "SIGTERM"] as const)
     onSignal(signal, () => void dashboard.stop().then(() => exit(0)));
   const mode = options.canChange

@@ -10,6 +10,7 @@ import { TlsSettingError } from "../../io/tls/settings.ts";
 import { textOrBytes, toUnicode } from "../../resp/byte-text.ts";
 import { readEntries, readServer } from "../command-line/connection.ts";
 import { type Flags, usageError } from "../command-line/flags.ts";
+import { profileOf, requireListed } from "../command-line/profile.ts";
 import { isUrl } from "../command-line/server-url.ts";
 
 /** Bodies and replies are strings, and JSON or Base64 makes a reply longer. */
@@ -27,6 +28,8 @@ export function readBackend(flags: Flags): RestBackend {
   const [entry, ...listed] =
     url === undefined ? readEntries(flags, first) : [readServer(flags, url.replace(URL_DATABASE, ""))];
   const { host, port, tls, tlsServerName } = entry;
+  const named = others.map((address) => parseAddress(toUnicode(address), host));
+  if (entry.profile !== undefined) for (const address of named) requireListed(profileOf(flags)!, address);
   const masterName = flags.text("master");
   if (masterName === undefined && flags.has("sentinel-user"))
     throw usageError("rest", "--sentinel-user needs --master");
@@ -36,11 +39,7 @@ export function readBackend(flags: Flags): RestBackend {
   };
   return {
     ...accessOf(entry),
-    addresses: [
-      { host, port },
-      ...listed.map((each) => ({ host: each.host, port: each.port })),
-      ...others.map((address) => parseAddress(toUnicode(address), host)),
-    ],
+    addresses: [{ host, port }, ...listed.map((each) => ({ host: each.host, port: each.port })), ...named],
     sentinel: masterName === undefined ? undefined : { ...sentinelLogin, tls, tlsServerName, masterName },
     database: readNumber(flags, "db", 0, MAX_COUNT) ?? Number(URL_DATABASE.exec(url ?? "")?.[1] ?? 0),
     refusesPartial: !flags.has("allow-partial"),

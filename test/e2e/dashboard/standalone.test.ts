@@ -1,8 +1,10 @@
 // Tests the dashboard on standalone servers and solo nodes, and on the handles of a server and a Sentinel set.
 import { afterEach, expect, test } from "bun:test";
+import { type AddressInfo, createServer } from "node:net";
 import type { NodeState } from "../../../src/monitor/model.ts";
 import { startSentinels, startServer } from "../../../src/embed/index.ts";
 import { Scope } from "../../support/cleanup.ts";
+import type { Client } from "../../support/client.ts";
 import { DashboardClient, spawnDashboard } from "../../support/dashboard-client.ts";
 import { eventually } from "../../support/eventually.ts";
 import { hasPeer, PEERS, startPeer } from "../../support/peers.ts";
@@ -62,6 +64,45 @@ test.each(variants(SERVERS, 0))("%s: replicas that join, fail and are promoted",
   await page.untilEntry(`${second.port} replaced ${master.port} as master`);
   await page.until(({ state }) => state === "degraded");
   expect(await textOf(page, "DBSIZE")).toStartWith(`${second.port} `);
+});
+
+test.each(SERVERS.slice(0, 2))("%s: only a verified or named replica gets the password", async (_, start) => {
+  const flags = { masterauth: "secret", "repl-diskless-sync-delay": 0 };
+  const [master, replica] = await Promise.all([start(flags), start(flags)]);
+  for (const server of [master, replica])
+    await (await server.connect()).ok("CONFIG", "SET", "requirepass", "secret");
+  const logIn = async (server: Server, ...login: string[]): Promise<Client> => {
+    const client = await server.connect();
+    await client.ok("AUTH", ...login);
+    return client;
+  };
+  await (await logIn(replica, "secret")).ok("REPLICAOF", "127.0.0.1", master.port);
+  const open = async (...more: string[]): Promise<DashboardClient> => {
+    const args = ["dashboard", `127.0.0.1:${master.port}`, ...more, "--pass", "secret"];
+    return await DashboardClient.open(scope, (await spawnDashboard(scope, args)).url);
+  };
+  const page = await open();
+  await page.untilOk(2);
+
+  let received = "";
+  const listener = createServer((socket) =>
+    socket.on("error", () => {}).on("data", (chunk) => (received += String(chunk))),
+  );
+  await new Promise<void>((resolve) => listener.listen(0, "127.0.0.1", resolve));
+  scope.defer(() => void listener.close());
+  const { port } = listener.address() as AddressInfo;
+  await (await logIn(master, "secret")).ok("ACL", "SETUSER", "copier", "on", ">own", "+psync", "+replconf");
+  const copier = await logIn(master, "copier", "own");
+  await copier.ok("REPLCONF", "listening-port", port, "ip-address", "127.0.0.1");
+  copier.write("PSYNC ? -1\r\n");
+  await page.until(({ nodes }) => nodes.length === 3);
+  expect(page.node(port).reading).toMatchObject({ reason: expect.stringContaining("has not proved") });
+  await page.call("doctor", {});
+  await page.call("command", { line: "PING", nodeId: page.node(port).id }).catch(String);
+  expect([received, page.node(replica.port).reading.kind]).toEqual(["", "reachable"]);
+
+  await open(`127.0.0.1:${port}`);
+  await eventually(() => received.includes("secret"));
 });
 
 test("a solo node with TLS and users is a single server, until it gets slots", async () => {

@@ -49,11 +49,11 @@ test("every subcommand with login flags accepts a profile", () => {
 
 test.each([
   ["", ["a:7000 admin secret tls", "b:7100 admin secret tls"]],
-  ["c:1", ["c:1 admin secret tls"]],
+  ["b:7100", ["b:7100 admin secret tls"]],
   ["--host b", ["b:7100 admin secret tls"]],
-  ["--port 1", ["127.0.0.1:1 admin secret tls"]],
+  ["--port 1 --pass own", ["127.0.0.1:1 admin own tls"]],
   ["c:1 --pass own", ["c:1 admin own tls"]],
-  ["c:1 --user admin", ["c:1 admin secret tls"]],
+  ["a:7000 --user admin", ["a:7000 admin secret tls"]],
   ["c:1 --user app --pass own", ["c:1 app own tls"]],
 ])("the arguments '%s' override the profile", (text, expected) => {
   const flags = flagsOf("status", text);
@@ -72,6 +72,21 @@ test("the profile's password reaches no source, no other user and no connection 
     );
   expect(sidesOf("c:1")).toEqual(["c:1", "a:7000 admin secret tls"]);
   expect(sidesOf("b:7100")[0]).toBe("b:7100 admin secret tls");
+});
+
+test.each<[string, () => unknown]>([
+  ["an address", () => readEntries(flagsOf("status"), "c:1")],
+  ["another port of a listed host", () => readEntries(flagsOf("status"), "a:7001")],
+  ["--host", () => readEntries(flagsOf("status", "--host c"))],
+  ["--port", () => readEntries(flagsOf("status", "--port 1"))],
+  ["the target of a copy", () => readServer(flagsOf("import"), "rediss://c:1")],
+  ["a further address of rest", () => readBackend(flagsOf("rest", "a:7000 c:1"))],
+])("the profile's password does not go to %s that it does not list", (_, read) =>
+  expect(read).toThrow("does not list"),
+);
+
+test("a profile without addresses applies to any", () => {
+  expect(summaryOf(readServer(flagsOf("import", "", profileWith("pass secret")), "c:1"))).toBe("c:1 secret");
 });
 
 test("paths are relative to the profile, also through a symbolic link", () => {

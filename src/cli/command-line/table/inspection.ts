@@ -5,7 +5,7 @@ import { CONNECTION_FLAGS } from "./shared.ts";
 export const INSPECTION_COMMANDS = {
   dashboard: {
     summary: "show a running server, cluster or Sentinel set live in the browser, with a console",
-    synopsis: "[host:port] [--allow-changes]",
+    synopsis: "[host:port [trusted-replica:port...]] [--allow-changes]",
     flags: {
       ...CONNECTION_FLAGS,
       "sentinel-user": {

@@ -1,0 +1,67 @@
+// Decides which addresses of a standalone server or a Sentinel set may receive the monitor's password. A replica
+// announces its own address, so any client that may replicate could otherwise collect that password.
+import { addressText } from "../client/address.ts";
+import type { CommandLink } from "../client/command-link.ts";
+import { ignoreNodeFailure } from "../client/errors.ts";
+import { readInfo } from "../client/info.ts";
+import { numberedIn } from "../resp/info-fields.ts";
+import type { LocatedMember, MonitorTarget, NodeAddress } from "./source.ts";
+
+export const UNTRUSTED = {
+  kind: "unreachable",
+  reason:
+    "this replica has not proved that it knows the dashboard's password. If you trust it, add its address to slotmesh dashboard",
+} as const;
+
+export class TrustedAddresses {
+  readonly #trusted: Set<string>;
+
+  constructor(private readonly deployment: MonitorTarget) {
+    this.#trusted = new Set([...deployment.seeds, ...(deployment.trusted ?? [])].map(addressText));
+  }
+
+  has(address: NodeAddress): boolean {
+    return (
+      this.#trusted.has(addressText(address)) || this.deployment.targetOf(address).password === undefined
+    );
+  }
+
+  /**
+   * Adds the members that a sentinel or a server's configuration names, and the replicas that their masters verify.
+   * @param linkTo returns the monitor's connection to a member
+   */
+  async update(
+    members: readonly LocatedMember[],
+    linkTo: (address: NodeAddress) => CommandLink | undefined,
+  ): Promise<void> {
+    const masterIds = new Set(members.map(({ masterId }) => masterId));
+    for (const { id, address, role } of members)
+      if (role !== "replica" || masterIds.has(id)) this.#trusted.add(addressText(address));
+    const pending = new Set(
+      members.filter(({ address }) => !this.has(address)).map(({ masterId }) => masterId),
+    );
+    const links = members.flatMap(({ id, address }) => (pending.has(id) ? (linkTo(address) ?? []) : []));
+    const verified = await Promise.all(
+      links.map((link) => verifiedReplicasOf(link).catch(ignoreNodeFailure)),
+    );
+    for (const address of verified.flatMap((addresses) => addresses ?? [])) this.#trusted.add(address);
+  }
+}
+
+/**
+ * A slotmesh master marks each replica that lacks the reader's password (acl/replica-proofs.ts). Redis and Valkey do
+ * not show which connection has announced an address, so all of their replicas must be logged in as the monitor's user.
+ */
+async function verifiedReplicasOf(link: CommandLink): Promise<string[]> {
+  const isMarking = (await readInfo(link, "server")).has("slotmesh_version");
+  const list = async (): Promise<string[]> =>
+    isMarking ? [] : (await link.text("CLIENT", "LIST", "TYPE", "replica")).split("\n").filter(Boolean);
+  const [before, info, after] = await Promise.all([list(), readInfo(link, "replication"), list()]);
+  // A connection that is in both lists was there during INFO, so the count excludes any other.
+  const stable = before.filter((line) => after.some((other) => other.split(" ")[0] === line.split(" ")[0]));
+  const own = stable.filter((line) => line.includes(` user=${link.target.username ?? "default"} `));
+  if (!isMarking && own.length !== Number(info.get("connected_slaves"))) return [];
+  return [...numberedIn(info, "slave").values()]
+    .filter((replica) => !replica.has("unverified"))
+    .map((replica) => addressText({ host: replica.get("ip") ?? "", port: Number(replica.get("port")) }));
+}
