@@ -180,6 +180,8 @@ export interface Client {
   readonly isDirty: boolean;
   /** True if the current command was called by a script. */
   readonly isInScript: boolean;
+  /** True for a command of a script or of EXEC. */
+  readonly isExecuting: boolean;
   /** The result of the running script's first TIME, which `compat-version 8` repeats until the script is busy. */
   scriptTimeUs: number | undefined;
   /**
@@ -316,6 +318,7 @@ export interface ClusterApi {
    * is importing.
    */
   noteImport(slot: number): void;
+  readonly busOutput: { awaitWrites(): void };
   readonly bus: {
     queuedBytes(link: LinkId): number;
     closeLink(link: LinkId): void;

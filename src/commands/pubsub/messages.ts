@@ -81,6 +81,7 @@ const publishTo =
     else if (cluster.state.nodes.size > 1) {
       const [channel, payload] = [args.bytes(1), args.bytes(2)];
       const slot = kind === "shard" && ctx.keys.pinned.isOn ? ctx.keys.slotOf(channel) : undefined;
+      if (ctx.client.isExecuting) cluster.busOutput.awaitWrites();
       cluster.ask({ type: "publish", shard: kind === "shard", slot, channel, payload });
     }
     reply.integer(count);

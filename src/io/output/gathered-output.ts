@@ -16,6 +16,7 @@ export interface Outlet {
   /** The newest generation of writes that its output may reveal. The reply barrier maintains it. */
   generation?: number;
   readonly isClosed?: boolean;
+  close?(): void;
 }
 
 export interface OutputBuffer {

@@ -1,4 +1,6 @@
 // Runs the cluster state machine: connects it to the bus, saves nodes.conf, and passes requests to it.
+import type { ReplyBarrier } from "../connections/reply-barrier.ts";
+import { BusOutput } from "./bus-output.ts";
 import type { NodeTls } from "../connections/tls.ts";
 import { isKnownReplica } from "../../cluster/failover/write-acks/recovery.ts";
 import { maySync } from "../../cluster/failover/write-acks/rivals.ts";
@@ -68,6 +70,7 @@ interface ClusterParts extends SlotRoutingParts {
   readonly soloDatabases: SoloDatabases;
   readonly effects: ClusterEffects;
   readonly pubsub: NodePubSub;
+  readonly replyBarrier: ReplyBarrier;
   /** False if nodes.conf need not outlive the process. */
   readonly isDurable: boolean;
 }
@@ -91,6 +94,7 @@ export class Cluster implements ClusterApi, NeededFiles {
   readonly bus: ClusterBus;
   /** The path of nodes.conf, if the system cannot lock it. */
   readonly unprotectedPaths: readonly string[];
+  readonly busOutput: BusOutput;
   readonly #busPort: BusPort;
   readonly #lock: PathLock | undefined;
   readonly #file: NodesFile;
@@ -139,8 +143,9 @@ export class Cluster implements ClusterApi, NeededFiles {
     parts.soloDatabases.update(this.state);
     this.routing = new SlotRouting(parts, this.#machine.state, this.#machine.serveHere);
     const signer = { sign: hmac, isSame: isSameSecret, randomBytes };
+    const output = (this.busOutput = new BusOutput(parts.replyBarrier));
     const transport = new SignedTransport(
-      busSockets((...target) => parts.tls.connect("tls-cluster", ...target)),
+      busSockets(async (...target) => output.attach(await parts.tls.connect("tls-cluster", ...target))),
       signer,
       () => busCredentialsOf(config, parts.acl.users),
     );
@@ -155,7 +160,7 @@ export class Cluster implements ClusterApi, NeededFiles {
         parts.effects.execute(effect, this);
       },
     });
-    this.#busPort = new BusPort(this.bus, transport);
+    this.#busPort = new BusPort(this.bus, transport, output);
     this.#watchBusCredentials();
     config.watch("cluster-link-sendbuf-limit", (bytes) => (this.bus.sendLimitBytes = bytes));
     config.onChange("cluster-solo", (isOn) => {

@@ -49,7 +49,7 @@ export interface ClusterLayer {
 export function createCluster(lower: LowerLayers): ClusterLayer {
   const { backlog, config, directory, domain, isDurable, keys, links, log } = lower.base;
   const { conditions, databaseScope, gates, memory, reply, role, stats, table } = lower.base;
-  const { clients, tls } = lower.connections;
+  const { clients, replyBarrier, tls } = lower.connections;
   const { changes, cron, feed, frame, pauses } = lower.writes;
   const { blockedClients, blocking, pubsub } = lower.pubsub;
   const { admission, dispatcher, observer, router, scripting, transactions } = lower.execution;
@@ -120,6 +120,7 @@ export function createCluster(lower: LowerLayers): ClusterLayer {
       memory,
       persistence,
       pubsub,
+      replyBarrier,
       role,
       slotEffects,
       soloDatabases,

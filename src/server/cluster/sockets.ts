@@ -8,6 +8,7 @@ import { contained } from "../../io/fault-domain.ts";
 import { isRefused, openSockets, type Listener } from "../../io/sockets.ts";
 import { listenOnAll } from "../../io/serving/listen.ts";
 import type { NodeTls } from "../connections/tls.ts";
+import type { BusOutput } from "./bus-output.ts";
 
 const CONNECT_TIMEOUT_MS = 5_000;
 /** Limit of concurrent unknown peers. It is high because all nodes of a new cluster connect at once. */
@@ -50,6 +51,7 @@ export class BusPort {
   constructor(
     private readonly bus: ClusterBus,
     private readonly transport?: SignedTransport,
+    private readonly output?: BusOutput,
   ) {}
 
   /** Opens the port on each address of `bind`. Rejects with a StartError. */
@@ -65,7 +67,10 @@ export class BusPort {
   start(beforeTick: () => ReplicationFacts | undefined = () => undefined): void {
     const accept = (connection: BusConnection): BusConnectionUser => this.bus.accept(connection);
     for (const listener of this.#listeners)
-      listener.serve((connection) => this.transport?.accept(connection, accept) ?? accept(connection));
+      listener.serve((connection) => {
+        this.output?.attach(connection);
+        return this.transport?.accept(connection, accept) ?? accept(connection);
+      });
     this.bus.tick();
     this.#timer = every(TICK_MS, () => {
       this.bus.tick(beforeTick());

@@ -124,6 +124,7 @@ export class NodeAof implements AppendOnly, NeededFiles {
       closeClients: (connections, reason) => {
         for (const client of parts.replay.clients.all())
           if (connections.has(client.connection)) client.close(reason);
+        for (const connection of connections) connection.close?.(); // a bus link must not continue after a gap
       },
       warn: (text) => log.warn(text),
     });
