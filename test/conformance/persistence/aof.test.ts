@@ -27,7 +27,8 @@ import { tempDir } from "../../support/temp.ts";
 
 const scope = fileScope();
 const STANDALONE: Flags = { "cluster-enabled": "no" };
-const ON: Flags = { appendonly: "yes" };
+/** The last two are the defaults of redis-server. */
+const ON: Flags = { appendonly: "yes", appendfsync: "everysec", "aof-timestamp-enabled": "no" };
 
 type Start = (flags: Flags, dir: string) => Promise<Server>;
 const redis: Start = (flags, dir) => startRedis(scope, { ...ON, ...flags }, { dir });

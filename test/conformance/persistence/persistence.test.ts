@@ -26,7 +26,8 @@ import {
 import { tempDir } from "../../support/temp.ts";
 
 const scope = fileScope();
-const STANDALONE: Flags = { "cluster-enabled": "no" };
+/** The servers of this file have only the RDB file. */
+const STANDALONE: Flags = { "cluster-enabled": "no", appendonly: "no" };
 
 type Start = (flags: Flags, dir: string) => Promise<Server>;
 const redis: Start = (flags, dir) => startRedis(scope, flags, { dir });

@@ -1,6 +1,7 @@
 // What a server starts with when its directory and its bucket differ, or when the bucket is damaged.
 import { expect } from "bun:test";
 import { LEASE_KEY } from "../../../../src/bucket/layout.ts";
+import { remove as removeFile } from "../../../../src/io/disk.ts";
 import type { SimulatedBucket } from "../../io/bucket.ts";
 import type { Directives } from "../server.ts";
 import { shutDown } from "../steps.ts";
@@ -35,6 +36,8 @@ async function runWithoutBucket(
 ): Promise<void> {
   const { directives, directory } = server;
   server.directives = { dir: directory, "cluster-enabled": "no", save: "", ...settings };
+  // With this record, a server refuses to start without its AOF. Redis and earlier releases ignore it.
+  if (settings === WITHOUT_AOF) removeFile(`${directory}/appendonly.aof.dump`);
   await bed.start(server);
   for (const request of requests) await server.must(...request.split(" "));
   await bed.sim.sleep(500); // for a rewrite

@@ -21,7 +21,7 @@ const recordingIn = (lines: string[]): OperatorUi => ({
 });
 
 async function startShard(sim: Simulation) {
-  const directives = { appendonly: "yes" };
+  const directives = { appendonly: "yes", appendfsync: "everysec" };
   const [master, replica] = (await startCluster(sim, { masters: 1, replicas: 1, directives })).servers;
   const cluster = await LiveCluster.connect({ host: master!.host, port: PORT });
   const { nodes } = await cluster.untilAgreed();

@@ -187,7 +187,9 @@ scenario("a master is full: rebalance --by memory", async (sim) => {
 });
 
 scenario("a disk is full: free it without a restart, and the node retries", async (sim) => {
-  const { cluster, master, entry } = await startWithKeys(sim, { directives: { appendonly: "yes" } });
+  const { cluster, master, entry } = await startWithKeys(sim, {
+    directives: { appendonly: "yes", appendfsync: "everysec" },
+  });
   master.volume.capacityBytes = master.volume.usedBytes;
   const reply = master.call("SET", "{b}late", "x".repeat(10_000));
   await untilInfo(sim, master, "persistence", "aof_last_write_status", "err");
