@@ -88,9 +88,9 @@ test.skipIf(!hasTmpfs)(
     const dir = await smallDisk(scope, 3);
     const ballast = join(dir, "ballast");
     writeFileSync(ballast, new Uint8Array(1 << 20));
-    const flags: Flags = { "cluster-enabled": "no", appendonly: "yes", save: "" };
+    const flags: Flags = { "cluster-enabled": "no", appendonly: "yes", appendfsync: "everysec", save: "" };
     const server = await startSlotmesh(scope, flags, { dir });
-    const client = await server.connect();
+    let client = await server.connect();
     let acknowledged = 0;
     const write = async (): Promise<string> => {
       const reply = await client.text("SET", `key:${acknowledged}`, "x".repeat(10_000)).catch(String);
@@ -99,7 +99,9 @@ test.skipIf(!hasTmpfs)(
     };
     let reply = await write();
     while (reply === "OK") reply = await write();
-    expect(reply).toContain("-MISCONF Errors writing to the AOF file: No space left on device");
+    expect(reply).toContain("the server closed the connection");
+    client = await server.connect();
+    expect(await write()).toContain("-MISCONF Errors writing to the AOF file: No space left on device");
     expect(await client.ask("SHUTDOWN")).toBe("-ERR Errors trying to SHUTDOWN. Check logs.");
     rmSync(ballast);
     await eventually(async () => (await write()) === "OK", "writes succeed again");

@@ -26,7 +26,7 @@ beforeEach(() => {
 });
 afterEach(() => scope.close());
 
-const SAVES: Flags = { save: "3600 100000" };
+const SAVES: Flags = { appendonly: "no", save: "3600 100000" };
 
 /** Starts a server and sets `key` to `value`. */
 async function startWithKey(flags: Flags, dir = tempDir(scope)): Promise<{ server: Server; client: Client }> {

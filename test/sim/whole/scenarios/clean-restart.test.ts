@@ -15,7 +15,7 @@ import {
   untilInfo,
 } from "../steps.ts";
 
-const AOF = { appendonly: "yes" };
+const AOF = { appendonly: "yes", appendfsync: "everysec" };
 const INCREMENT = "appendonlydir/appendonly.aof.2.incr.aof";
 const POSITION = "appendonlydir/appendonly.aof.position";
 

@@ -5,7 +5,7 @@ import { bedScenario, keyIn } from "./support/testbed.ts";
 const LAYOUT = {
   replicas: [1, 0, 0],
   delayMs: 1,
-  directives: { appendonly: "yes", "cluster-node-timeout": 15_000 },
+  directives: { appendonly: "yes", appendfsync: "everysec", "cluster-node-timeout": 15_000 },
 };
 
 bedScenario("a replica reconnects to a master whose disk is full", LAYOUT, async (bed) => {

@@ -9,7 +9,7 @@ for (const [when, save, hasChange] of [
   ["long before its next save point", "3600 1", true],
 ] as const)
   scenario(`a node whose save fails ${when} accepts writes once the disk works`, async (sim) => {
-    const server = await startStandalone(sim, 1, { save });
+    const server = await startStandalone(sim, 1, { appendonly: "no", save });
     if (hasChange) await server.must("SET", "key", "old");
     const { volume } = server;
     const { capacityBytes } = volume;
@@ -33,7 +33,7 @@ async function failToReplaceDump(sim: Simulation, server: Server): Promise<void>
 }
 
 scenario("the retry for a deleted RDB file keeps a file that an operator has put in place", async (sim) => {
-  const server = await startStandalone(sim, 1, { save: "3600 1" });
+  const server = await startStandalone(sim, 1, { appendonly: "no", save: "3600 1" });
   const { volume } = server;
   await server.must("SET", "key", "backup");
   await server.must("SAVE");
@@ -47,7 +47,11 @@ scenario("the retry for a deleted RDB file keeps a file that an operator has put
 });
 
 scenario("the retry for a deleted RDB file replaces an old file under a new dbfilename", async (sim) => {
-  const server = await startStandalone(sim, 1, { save: "3600 1", "enable-protected-configs": "yes" });
+  const server = await startStandalone(sim, 1, {
+    appendonly: "no",
+    save: "3600 1",
+    "enable-protected-configs": "yes",
+  });
   const { volume } = server;
   await server.must("SET", "key", "old");
   await server.must("SAVE");

@@ -15,7 +15,7 @@ import { failureOf, readStrings } from "../../../support/copy/backups.ts";
 import { RecordingUi } from "../../../support/copy/operator-ui.ts";
 import { rootOf, type Simulation } from "../../io/simulation.ts";
 import { type Cluster, type ClusterOptions, NODE_TIMEOUT_MS } from "../cluster.ts";
-import { PORT } from "../connection.ts";
+import { NO_REPLY, PORT } from "../connection.ts";
 import { addressAfter, remediesAt } from "../doctor.ts";
 import { slotOfKey } from "../hosts/disaster.ts";
 import type { Server } from "../server.ts";
@@ -196,7 +196,8 @@ scenario("a disk is full: free it without a restart, and the node retries", asyn
   expect(await remedyOf(entry, "persistence-failing")).toMatch(/^Do not restart.*retries by itself/);
   master.volume.capacityBytes = Infinity;
   await untilInfo(sim, master, "persistence", "aof_last_write_status", "ok");
-  expect(await reply).toBe("OK");
+  expect(await reply).toBe(NO_REPLY);
+  await master.must("SET", "{b}late", "x".repeat(10_000));
   master.kill();
   await start(sim, master);
   await verify(cluster);

@@ -64,6 +64,8 @@ scenario("a node that has lost its entries does not replace the AOF that it has 
   await untilInfo(sim, server, "persistence", "aof_rewrite_in_progress", "0");
   await shutDown(sim, server);
   sim.disk.rmSync(`${server.volume.root}/nodes.conf.settings`);
+  // With this record, which 0.5.0 did not write, the node would refuse to start.
+  sim.disk.rmSync(`${server.volume.root}/appendonly.aof.dump`);
   await untilLogged(sim, server.start(), "Cannot apply the cluster's appendonly: the AOF is newer");
   server.directives = { ...server.directives, appendonly: "yes" };
   await killAndRestart(sim, server);
