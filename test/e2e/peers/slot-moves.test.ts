@@ -25,7 +25,7 @@ describe.skipIf(!PEERS.every(hasPeer))("Redis 8, Valkey and slotmesh", () => {
     const servers = [
       startRedis(scope, MASTER_FLAGS, { password }),
       ...peers,
-      startSlotmesh(scope, MASTER_FLAGS, { password }),
+      startSlotmesh(scope, { ...MASTER_FLAGS, "cluster-bus-port-protected-mode": "no" }, { password }),
     ];
     cluster = await MixedMasters.start(scope, servers, ["--pass", password]);
     [redis, otherRedis, valkey, ours] = cluster.masters as [Master, Master, Master, Master];
