@@ -98,7 +98,8 @@ const directiveOf = (name: Name): Directive => DIRECTIVES[name];
 const defaults = new Map<Name, Setting>();
 
 function defaultOf(name: Name): Setting {
-  return defaults.getOrInsertComputed(name, parseDefault);
+  if (!defaults.has(name)) defaults.set(name, parseDefault(name));
+  return defaults.get(name)!;
 }
 
 function parseDefault(name: Name): Setting {
