@@ -55,7 +55,7 @@ test.each([
   subscriber.must("SUBSCRIBE", "c");
   evicted.must("HELLO", 3);
   evicted.reads = subscriber.reads = false;
-  evicted.chunk(requests);
+  evicted.mustChunk(requests);
   expect([evicted.isClosed, other.ask("GET", "n")]).toEqual([true, "$1\r\n2\r\n"]);
 });
 
