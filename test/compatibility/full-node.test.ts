@@ -2,7 +2,7 @@
 // writes that it accepted with its engine limited to 32 MiB. The others are sized to fill about as much, and were
 // not measured on it. If the engine's own data grows, these tests fail.
 import { describe, expect, test } from "bun:test";
-import { writeFileSync } from "node:fs";
+import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileScope } from "../support/cleanup.ts";
 import { variants } from "../support/repetitions.ts";
@@ -69,6 +69,7 @@ describe.each(variants(FILLS, 0, 1, 2, 3, 5, 7))("files that are full of %s", (_
       await client.ok("SAVE");
       expect(await client.ask("DEL", "k0")).toBe(1);
       await server.stop();
+      rmSync(join(dir, "appendonlydir"), { recursive: true, force: true }); // the next start loads the RDB file
     }
     expect(digests[1]).toBe(digests[0]!);
   });

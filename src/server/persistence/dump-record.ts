@@ -189,7 +189,7 @@ export class DumpRecord {
   }
 }
 
-/** Tells apart the RDB files of a node without reading them whole. */
+/** Distinguishes the RDB files of a node without reading them whole. */
 function contentOf(path: string): string {
   let content = "";
   problemOf(() => (content = isFile(path) ? `${readRdbHeader(path).createdSeconds}-${sizeOf(path)}` : ""));

@@ -201,7 +201,7 @@ describe("CONFIG REWRITE", () => {
     expect(rewriteConfiguration(rewritten, again)).toBe(rewritten);
   });
 
-  test.each([
+  test.each<[string, [string, string][], string]>([
     ["", [], "yes"],
     ['save ""', [], "no"],
     ['save ""\nsave 60 1', [], "yes"],
@@ -210,7 +210,7 @@ describe("CONFIG REWRITE", () => {
     ["", [["save", ""]], "yes"],
     ['save ""', [["save", "60 1"]], "no"],
     ['save ""', [["appendonly", "yes"]], "yes"],
-  ] as const)("%j and CONFIG SET %j give appendonly %s, also after a restart", (main, pairs, expected) => {
+  ])("%j and CONFIG SET %j give appendonly %s, also after a restart", (main, pairs, expected) => {
     const config = start(["c.conf"], { "c.conf": main });
     accept(config, pairs);
     const again = start(["c.conf"], { "c.conf": rewriteConfiguration(main, config) });
