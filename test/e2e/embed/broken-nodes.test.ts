@@ -84,9 +84,9 @@ test("a killed master is failed over, clients continue, and it rejoins as a repl
   expect(await client.get("key")).toBe("after");
 }, 60_000);
 
-test("a killed node keeps only its saved data, and a stopped node keeps all writes", async () => {
+test("without an AOF, a killed node keeps only its saved data, and a stopped node keeps all writes", async () => {
   const cluster = await started(
-    startCluster({ masters: 1, replicas: 0, config: { ...config, save: [3600, 1] } }),
+    startCluster({ masters: 1, replicas: 0, config: { ...config, save: [3600, 1], appendonly: false } }),
   );
   const [node] = cluster.nodes;
   const { id, slots } = node!;
@@ -217,7 +217,7 @@ describe("failOn and slowOn", () => {
     server.failOn({ command: "config", error });
     expect(await client.ask("CONFIG", "GET", "save")).toBe(`-${error}`);
     await server.restart();
-    expect(await ask(server, "DEL", "other")).toBe(0);
+    expect(await ask(server, "DEL", "other")).toBe(1);
     client.close();
   });
 

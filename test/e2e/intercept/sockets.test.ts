@@ -85,5 +85,5 @@ test("a node with a directory saves its data if the process exits without stop",
   })`;
   for (const each of [withStub, inBackground])
     expect((await run(["node", "-e", each], { cwd: ROOT })).output).toContain("could not be saved");
-  expect((await run(command, { cwd: ROOT })).output).toBe("3\n");
+  expect((await run(command, { cwd: ROOT })).output).toBe("5\n"); // the AOF has the writes whose snapshots failed
 });
