@@ -25,7 +25,7 @@ const timeoutMs = 60_000;
   assert.deepEqual(await request(server, "HLEN hash"), [":2"]);
   await clock.advance(7_200_000);
   assert.deepEqual(await request(server, "HKEYS hash"), ["*1", "kept"]);
-  await restart();
+  await restart({ keepData: false }); // the default of this release
   assert.deepEqual(await request(server, "DBSIZE"), [":0"]);
   await stop();
   const next = await startServer({ dir: "next" });

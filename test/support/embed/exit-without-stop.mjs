@@ -3,12 +3,15 @@
 import { startCluster, startServer } from "../../../dist/index.js";
 
 const [dir, port, ending] = process.argv.slice(2);
-const server = await startServer({ dir: `${dir}/server`, port: Number(port) });
+// Without an AOF, only the snapshot at exit has the keys.
+const config = { appendonly: false };
+const server = await startServer({ dir: `${dir}/server`, port: Number(port), config });
 const cluster = await startCluster({
   dir: `${dir}/cluster`,
   port: Number(port) + 1,
   masters: 2,
   replicas: 1,
+  config,
 });
 await server.restart();
 for (const handle of [server, cluster]) {

@@ -307,7 +307,7 @@ diskTest("a read-only disk is named", async () => {
     expect(await readKey({ dir })).toMatch(/^StartError: .*Read-only file system/);
 });
 
-diskTest.each(variants(["everysec", "always"], 0))(
+diskTest.each(variants(["always", "everysec"], 0))(
   "a full disk loses no acknowledged write with %s",
   async (appendfsync) => {
     const disk = await smallDisk(scope, 4);

@@ -297,7 +297,7 @@ test("settings and users last until the last process has closed the directory", 
     "maxmemory",
     "200mb",
     "appendfsync",
-    "always",
+    "everysec",
     "client-output-buffer-limit",
     "normal 9mb 0 0",
   ];
@@ -331,7 +331,7 @@ test("settings and users last until the last process has closed the directory", 
 
   await frozen.child.stop("SIGKILL");
   const fresh = new Opener(scope, options);
-  expect(await fresh.command("CONFIG", "GET", "appendfsync")).toEqual(["appendfsync", "everysec"]);
+  expect(await fresh.command("CONFIG", "GET", "appendfsync")).toEqual(["appendfsync", "always"]);
   await fresh.finish();
 });
 
