@@ -159,7 +159,7 @@ test(
   async () => {
     const password = "s3 cret";
     const shareSizes = repetitions([8192, 8192], [5461, 5461, 5462]);
-    const secured = { masterauth: password, "cluster-enabled": "yes" };
+    const secured = { masterauth: password };
     const start = (): Promise<Server> => startSlotmesh(scope, secured, { password });
     const [alone, ...others] = (await Promise.all(shareSizes.map(start))) as [Server, ...Server[]];
     const client = await alone.connect();
