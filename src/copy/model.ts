@@ -60,12 +60,10 @@ export interface KeySink {
   skipped?(kind: Omission): void;
   /** Receives a sentence about something that loses no data. The source may repeat it. Default: it is ignored. */
   warning?(text: string): void;
-  /** Like `warning`, for data that the source lacks or may lack. */
-  gap?(text: string): void;
+  /** Like `warning`, for data that the source lacks or may lack. @param slots the affected slots. Default: all. */
+  gap?(text: string, slots?: readonly number[]): void;
   /** Like `warning`, for a part of the source's data that cannot be copied, such as the expiry time of a member. */
   loss?(text: string): void;
-  /** Receives the slots for which a source of AOFs has no file. Default: they are ignored. */
-  missingSlots?(slots: readonly number[]): void;
   /** Receives a compaction rule of a time series, after the series' payload. Default: it is ignored. */
   rule?(source: SourceKey, destination: Uint8Array): void;
   string(key: SourceKey, value: Uint8Array): void;

@@ -170,10 +170,6 @@ export class SelectingSink implements KeySink {
     this.warning(text);
   }
 
-  missingSlots({ length }: readonly number[]): void {
-    if (length > 0) this.gap(`The source lacks the AOFs for ${count(length, "slot")} of the cluster.`);
-  }
-
   rule(source: SourceKey, destination: Uint8Array): void {
     if (this.slotOf === undefined) return;
     const { database, key } = this.#mapped(source);

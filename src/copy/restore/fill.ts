@@ -88,11 +88,11 @@ export async function prepareFill(
     ownsDatabase({ ...layout, slots }, entry.database) === true
       ? check.indexes.add(entry)
       : check.index(entry);
-  const missingSlots = (missing: readonly number[]): void =>
-    check.missingSlots(
-      missing.filter((slot) => slots.some(({ start, end }) => start <= slot && slot <= end)),
-    );
-  await read("checking", overrideSink(check, { index, missingSlots }), () => needs.keys);
+  const isFilled = (slot: number): boolean => slots.some(({ start, end }) => start <= slot && slot <= end);
+  const gap = (text: string, affected?: readonly number[]): void => {
+    if (affected?.some(isFilled) !== false) check.gap(text);
+  };
+  await read("checking", overrideSink(check, { index, gap }), () => needs.keys);
   if (check.isUnfinished) check.gap(UNFINISHED_SOURCE);
   requireWhole([...check.gaps, ...warnings], { allowsPartial });
   const indexes = check.indexes.copied();

@@ -54,7 +54,7 @@ import { collectionPieces, SEQUENCE_TYPES, stringPieces } from "./value-pieces.t
 const always = (): boolean => true;
 
 const PRODUCERS_LOST =
-  "A stream has idempotent producers (XADD IDMP). Only slotmesh and Redis 8.6 and later keep their state, and verify ignores it.";
+  "A stream has idempotent producers (XADD IDMP). Only slotmesh and Redis 8.6 and later keep their state.";
 
 /** A stream that never had a producer ends with three zeros: the number of producers, and two counters. */
 const hasProducers = (type: number, blocks: readonly Uint8Array[]): boolean =>
@@ -85,6 +85,8 @@ export class ValueDecoder extends ValueEngine {
   streamVersion: number = RDB_VERSION;
   /** False to compress a t-digest before it is passed on, because only slotmesh reads a buffer. Default: true. */
   keepsDigestBuffers = true;
+  /** False if a stream that loses its idempotent producers counts as whole. */
+  needsProducers = true;
   readonly #payloads = new PayloadBuilder(this.rdb);
   /** By name: the module types that a master of the target lacks. */
   readonly #missingTypes = new Map<string, { readonly description: string; readonly server: string }>();
@@ -212,7 +214,8 @@ export class ValueDecoder extends ValueEngine {
   }
 
   #payload(key: SourceKey, type: number, blocks: readonly Uint8Array[], sink: KeySink): Uint8Array[] {
-    if (this.streamVersion < RDB_VERSION_PRODUCERS && hasProducers(type, blocks)) sink.loss?.(PRODUCERS_LOST);
+    if (this.needsProducers && this.streamVersion < RDB_VERSION_PRODUCERS && hasProducers(type, blocks))
+      sink.loss?.(PRODUCERS_LOST);
     const version = this.rdb.versionOfType(type);
     const newestVersion = STREAM_TYPES.has(type) ? this.streamVersion : RDB_VERSION;
     return version > newestVersion

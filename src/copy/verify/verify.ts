@@ -35,6 +35,7 @@ export async function verify(
   const decoder = new ValueDecoder(new StreamSplitter());
   // A read compresses a t-digest on one side only, and a copy in Redis has no buffer.
   decoder.keepsDigestBuffers = false;
+  decoder.needsProducers = false; // their state expires, so it is not compared
   if (selection.options.skipsUnsupported === true && "server" in b)
     await decoder.excludeTypesMissingIn(await surveyDeployment(b.server, { allowsUnassigned: true }));
   const directories = findNodeDirectories(

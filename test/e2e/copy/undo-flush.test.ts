@@ -15,8 +15,7 @@ import { longTest, variants } from "../../support/repetitions.ts";
 
 const scope = fileScope();
 afterEach(() => scope.close());
-/** Without timestamps, flushes in the same second can be separate ones. */
-const AOF = { appendonly: "yes", appendfsync: "always", "aof-timestamp-enabled": "no" };
+const AOF = { appendonly: "yes", appendfsync: "always" };
 
 /** The first master has databases 1 and 4 and the key `b`. The second has database 2 and the key `a`. */
 const CLUSTER = { masters: 2, flags: { ...AOF, "cluster-pinned-databases": "yes" } };
@@ -165,6 +164,11 @@ test("an interrupted restore into an empty target still gets everything in its s
 });
 
 test("--replace overwrites no key if the FLUSHDB of one shard may have been intended", async () => {
+  // With timestamps, flushes in the same second count as one.
+  await sharedCluster.onMasters("CONFIG", "SET", "aof-timestamp-enabled", "no");
+  scope.defer(
+    async () => void (await sharedCluster.onMasters("CONFIG", "SET", "aof-timestamp-enabled", "yes")),
+  );
   const cluster = await cleanCluster();
   const [first, second] = await Promise.all(cluster.masters.map((master) => master.connect()));
   await second!.mustAll([["SET", "a", "old"], ["FLUSHDB"], ["SET", "a", "new"]]);

@@ -1,6 +1,6 @@
 // `slotmesh recover` after two of three real hosts are lost, with TLS, users and cluster-write-acks.
 import { expect, test } from "bun:test";
-import { cpSync } from "node:fs";
+import { cpSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { RoutedClient } from "../../support/application/routed-client.ts";
 import { fileScope } from "../../support/cleanup.ts";
@@ -86,6 +86,11 @@ test.skipIf(process.platform !== "linux")(
     expect(declined.output).toContain("the plan was not confirmed");
     const aofs = tempDir(scope);
     for (const [i, { dir }] of lost.entries()) cpSync(dir, join(aofs, `host-${i}`), { recursive: true });
+    const replicaDir = ["node-1", "node-2"]
+      .map((name) => join(aofs, "host-0", name))
+      .find((dir) => readFileSync(join(dir, "nodes.conf"), "utf8").includes("myself,slave"))!;
+    const replicaOnly = await cli("recover", address, "--backup", replicaDir, "--dry-run");
+    expect(replicaOnly).toMatchObject({ code: 1, output: expect.stringContaining("--allow-partial") });
     const current = KEYS.filter((key) => !survives(key) && !isDeleted(key)).length;
     const dryRun = await cli("recover", address, "--backup", aofs, "--dry-run");
     expect(dryRun.output).toContain(`Fill the slots without a copy with ${current} keys`);

@@ -116,7 +116,7 @@ test("a retry after a backup and a restore", async () => {
     await restoreFile(directory, target, options);
     const sides = [{ path: directory }, { server: target.target }] as const;
     expect(await verify(...sides, { selection: new Selection() }, new RecordingUi())).toMatchObject({
-      differingKeys: 0,
+      ok: true,
       a: { keys: 1 },
     });
     expect(await produce(target.client, "m")).toEqual(ids);

@@ -69,7 +69,7 @@ test("add-node adds a replica without users, unless the replica ignores certific
   const added = await startSlotmesh(
     scope,
     { ...FLAGS, ...identity, "tls-auth-clients-user": "off" },
-    { tls },
+    { tls, config: ["hz 10"] },
   );
   const add = (): Promise<string> => cli("add-node", added.address, "--replica-of", "fewest");
   expect(await add()).toMatch(/set its tls-auth-clients.*exit 1/s);

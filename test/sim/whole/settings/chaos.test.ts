@@ -22,7 +22,7 @@ class History {
     const earlier = [...this.#ended];
     const output = await this.bed.apply(usersFile(user), entry, operator);
     this.#ended.push(user);
-    if (!output.startsWith("The users now match") || output.includes("Warning")) return;
+    if (!output.startsWith("The users now match") || output.includes("not cluster state")) return;
     this.agreedCount++;
     for (const name of earlier) this.revoked.add(name);
   }

@@ -88,10 +88,6 @@ export async function chooseCuts(
       );
     if (history.aof !== shard.aofs[0])
       warnings.push(`${shard.aofs[0]!.path} lacks the requested history, so ${history.aof.path} is used.`);
-    else if (!shard.hasMaster && end === history.end)
-      gaps.push(
-        `${history.aof.path} is not from its shard's current master, and may lack the latest writes.`,
-      );
   }
   return { cuts, notes, doubt };
 }

@@ -87,11 +87,8 @@ export async function replayCuts(
   }
   const earliest = shards.filter(({ cut }, i) => cut.shard !== shards[i - 1]?.cut.shard);
   refuseUnknownOverlaps(earliest);
-  const lacking = {
-    gaps: [...known.gaps, ...failuresOf(earliest)],
-    missingSlots: missingSlotsOf(earliest, cluster),
-  };
-  const facts = { ...known, ...lacking, owners: cluster.owners, digest: hash.finish(), notes, doubt };
+  const shardGaps = shardGapsOf(earliest, cluster);
+  const facts = { ...known, owners: cluster.owners, digest: hash.finish(), shardGaps, notes, doubt };
   const whole = new StoredAofs(earliest, facts, false);
   if (hasFlush) whole.flushed = new StoredAofs(shards, facts, true);
   return whole;
@@ -113,18 +110,35 @@ const hasOverlap = (a: ReplayedShard, b: ReplayedShard): boolean =>
     ([database, slots]) => !isEmptyBitmap(intersectionOf(slots, b.hashSlots.get(database) ?? emptyBitmap())),
   );
 
-function missingSlotsOf(shards: readonly ReplayedShard[], { owners }: AofCluster): number[] {
-  const masterIds = new Set(shards.map(({ cut }) => cut.shard.masterId));
-  if (masterIds.has(undefined)) return [];
-  return owners.flatMap((id, slot) => (id === undefined || masterIds.has(id) ? [] : slot));
+interface ShardGap {
+  readonly text: string;
+  /** Undefined if any slot may be affected. */
+  readonly slots?: readonly number[];
 }
 
-const failuresOf = (shards: readonly ReplayedShard[]): string[] =>
-  shards
-    .filter(({ failedCommands }) => failedCommands > 0)
-    .map(
-      ({ cut, failedCommands }) => `${count(failedCommands, "command")} of ${cut.history.aof.path} failed.`,
-    );
+function shardGapsOf(shards: readonly ReplayedShard[], { owners }: AofCluster): ShardGap[] {
+  const slotsOf = (accepts: (id: string) => boolean): number[] =>
+    owners.flatMap((id, slot) => (id !== undefined && accepts(id) ? slot : []));
+  const gaps: ShardGap[] = [];
+  for (const { cut, failedCommands } of shards) {
+    const { shard, history, end } = cut;
+    if (!shard.hasMaster && history.aof === shard.aofs[0] && end === history.end)
+      gaps.push({
+        text: `${history.aof.path} is not from its shard's current master, and may lack the latest writes.`,
+        slots: slotsOf((id) => id === shard.masterId),
+      });
+    if (failedCommands > 0)
+      gaps.push({ text: `${count(failedCommands, "command")} of ${history.aof.path} failed.` });
+  }
+  const masterIds = new Set(shards.map(({ cut }) => cut.shard.masterId));
+  const slots = masterIds.has(undefined) ? [] : slotsOf((id) => !masterIds.has(id));
+  if (slots.length > 0)
+    gaps.push({
+      text: `The source lacks the AOFs for ${count(slots.length, "slot")} of the cluster.`,
+      slots,
+    });
+  return gaps;
+}
 
 const versionText = ({ name, version }: StoredIndex): string =>
   `${version.counter} ${version.origin} ${name}`;
@@ -135,7 +149,7 @@ interface AofFacts {
   readonly digest: string;
   readonly warnings: readonly string[];
   readonly gaps: readonly string[];
-  readonly missingSlots: readonly number[];
+  readonly shardGaps: readonly ShardGap[];
   readonly stop: StopPoint | undefined;
   readonly notes: readonly string[];
   readonly doubt: string | undefined;
@@ -219,7 +233,7 @@ class StoredAofs implements StoredSource {
     this.#readBytes = 0;
     for (const warning of this.facts.warnings) sink.warning?.(printableLine(warning));
     for (const gap of this.facts.gaps) sink.gap?.(printableLine(gap));
-    sink.missingSlots?.(this.facts.missingSlots);
+    for (const { text, slots } of this.facts.shardGaps) sink.gap?.(printableLine(text), slots);
     /** Only of the slots that have several suppliers. */
     const names = new Set<string>();
     /** The libraries of the shards that were not flushed. A flushed shard may have older versions of them. */
