@@ -148,3 +148,16 @@ longTest(
     await cluster.expectData();
   },
 );
+
+test("a target with snapshots has saved the keys when the command ends", async () => {
+  const cluster = await MixedMasters.start(scope, [
+    startRedis(scope, MASTER_FLAGS),
+    startSlotmesh(scope, MASTER_FLAGS),
+    startRedis(scope, { ...MASTER_FLAGS, save: "3600 1" }),
+  ]);
+  await cluster.addData(SLOTS);
+  const redis = cluster.masters[1]!;
+  expect(await cluster.run(...cluster.allTo(redis))).toEndWith("exit 0");
+  expect(await redis.client.ask("DBSIZE")).toBeGreaterThan(0);
+  expect(await redis.client.text("INFO", "persistence")).toContain("rdb_changes_since_last_save:0\r");
+});
