@@ -142,26 +142,41 @@ export class KeepingRestore {
     await read(sink);
     await writer.flushed();
     this.writtenBytes = sink.writtenBytes;
-    if (existing.size > 0) await this.#removeEqual(read, existing);
+    // Without this step, a second run would duplicate every key that the first run has restored.
+    writer.omissions.add(
+      "existingKeys",
+      undefined,
+      await this.#removeEqual(read, existing, ({ key }) => key),
+    );
     if (existing.size === 0) return;
+    const taken = new Set<string>();
     const renaming = new KeepingSink(
       writer,
-      (key, isWritten) => (isWritten ? this.renamed.add(key, this.#newName(key)) : this.#skip(key)),
+      (key, isWritten) => {
+        if (isWritten) return this.renamed.add(key, this.#newName(key));
+        this.#skip(key);
+        taken.add(qualifiedName(key));
+      },
       (key) => this.#newName(key),
     );
     await read(filteredSink(completeSink(renaming), (key) => existing.has(qualifiedName(key))));
     await writer.flushed();
     this.writtenBytes += renaming.writtenBytes;
+    await this.#removeEqual(read, taken, (key) => this.#newName(key));
+    if (taken.size > 0)
+      throw new OperatorError(
+        `the target has other data under both names of ${count(taken.size, "key")}. Choose another --conflict-prefix.`,
+      );
   }
 
   lines(): string[] {
-    const remedy =
+    const skippedText = (keys: string): string =>
       this.prefix === undefined
-        ? "To restore that data under another name, repeat the command with --conflict-prefix restored: and a --match for"
-        : "Each new name exists too. Unless an earlier run has written it, choose another --conflict-prefix for";
+        ? `Warning: The source's data for ${keys} was not restored. To restore that data under another name, repeat the command with --conflict-prefix restored: and a --match for:`
+        : `An earlier run has restored ${keys} under another name:`;
     return [
       ...this.renamed.lines((keys) => `Restored ${keys} under another name:`),
-      ...this.skipped.lines((keys) => `Warning: The source's data for ${keys} was not restored. ${remedy}:`),
+      ...this.skipped.lines(skippedText),
     ];
   }
 
@@ -170,27 +185,35 @@ export class KeepingRestore {
     this.skipped.add(key);
   }
 
-  /** Without this step, a second run would duplicate every key that the first run has restored. */
-  async #removeEqual(read: ReadSource, names: Set<string>): Promise<void> {
+  /** Removes the keys whose value the target has under `nameOf`, and returns their number. */
+  async #removeEqual(
+    read: ReadSource,
+    names: Set<string>,
+    nameOf: (key: SourceKey) => Uint8Array,
+  ): Promise<number> {
+    const { size } = names;
+    if (size === 0) return 0;
     const [payloads, periods] = [new PayloadDigester(), new Periods()];
     const digesting = (receiver: DigestReceiver): KeySink =>
       completeSink(new DigestSink(payloads, periods, receiver));
-    const digests = new Map<string, Digest>();
+    /** By the name on the target. */
+    const pending = new Map<string, { readonly name: string; readonly digest: Digest }>();
     const compare = (key: SourceKey, value: ValueDigest): void => {
-      const name = qualifiedName(key);
-      if (digests.get(name)?.equals(wholeDigest(value)) && names.delete(name))
-        this.writer.omissions.add("existingKeys");
-      digests.delete(name);
+      const source = pending.get(qualifiedName(key));
+      if (source?.digest.equals(wholeDigest(value))) names.delete(source.name);
+      pending.delete(qualifiedName(key));
     };
     const reader = new TargetReader(this.target, digesting({ value: compare }));
     const sink = digesting({
       wants: (key) => names.has(qualifiedName(key)),
       value(key, value) {
-        digests.set(qualifiedName(key), wholeDigest(value));
-        reader.add(key);
+        const onTarget = { ...key, key: nameOf(key) };
+        pending.set(qualifiedName(onTarget), { name: qualifiedName(key), digest: wholeDigest(value) });
+        reader.add(onTarget);
       },
     });
     await reader.finishAfter(read(overrideSink(sink, { ready: () => reader.readPending() })));
+    return size - names.size;
   }
 
   /** Keeps the key's slot if possible, so that a command such as LMOVE can merge the two values. */

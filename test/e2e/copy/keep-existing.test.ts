@@ -54,6 +54,17 @@ test("a prefix restores every type beside a newer value, and duplicates no equal
   expect(await differences(source, single)).toEqual([]);
 });
 
+test("a restore fails if the new name of a key has other data too", async () => {
+  await source.client.must("SET", "key", "old");
+  await single.client.must("MSET", "key", "newer", "old:key", "unrelated");
+  const restoring = restoreFile(await saveRdb(scope, source), single, {
+    keepsExisting: true,
+    conflictPrefix: "old:",
+  });
+  await expect(restoring).rejects.toThrow("Choose another --conflict-prefix");
+  expect(await single.client.must("MGET", "key", "old:key")).toEqual(["newer", "unrelated"]);
+});
+
 test("newer values and libraries stay, also those written after the plan", async () => {
   await source.client.mustAll([
     ["SET", "string", "old", "EX", 3600],
