@@ -5,6 +5,7 @@ import type { ProxyCommands } from "../../proxy/commands.ts";
 import { ANSWERED_BY_OWNER } from "../../proxy/pinned/commands.ts";
 import { forwardToFirstShard } from "../../proxy/sharded/commands.ts";
 import type { ShardedHandler } from "../../proxy/sharded/session.ts";
+import { mayMatchNotifications } from "../../proxy/upstream/pubsub/topic.ts";
 import { lowerAscii } from "../../resp/ascii.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import type { Words } from "./json-request.ts";
@@ -69,10 +70,8 @@ export function refusalOf(table: CommandTable, row: Row, isReadOnly: boolean): R
 
 /** Returns true if a subscription could receive the notifications of keys that it does not name. */
 export function revealsKeyNames(kind: "channel" | "pattern", name: string): boolean {
-  const wildcardAt = kind === "pattern" ? name.search(/[*?[\\]/) : -1;
-  if (wildcardAt === -1) return name.startsWith("__keyevent@");
-  const prefix = name.slice(0, wildcardAt);
-  return ["__keyspace@", "__keyevent@"].some((start) => start.startsWith(prefix) || prefix.startsWith(start));
+  if (kind === "pattern" && /[*?[\\]/.test(name)) return mayMatchNotifications(kind, name);
+  return name.startsWith("__keyevent@") || name.startsWith("__subkeyevent@"); // the latter is from Redis 8.8
 }
 
 /** A single server receives every command unchanged, also inside a transaction. */

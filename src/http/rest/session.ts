@@ -26,10 +26,10 @@ const MAX_SHARED_BYTES = 524_288;
 /** RESP adds at least this much to a word. */
 const FRAMING_BYTES = 6;
 
-/** The state that the sessions of a server share. */
 /** The runtime buffers the input of each connection, such as a refused body, which no limit on requests can see. */
 const MAX_TOKENLESS_SESSIONS = 64;
 
+/** The state that the sessions of a server share. */
 export interface SessionContext {
   readonly backend: Backend;
   readonly tokens: Tokens;

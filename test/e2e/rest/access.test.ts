@@ -142,9 +142,12 @@ test("a read-only token cannot list keys, also not through a script or notificat
     "%5C__key*",
     "__keyspace@0__:a*",
     "__keyevent@0__:set",
+    "__sub*",
+    "__subkeyspaceitem@0__:*",
   ])
     await reader.open(`GET /psubscribe/news/${pattern}`).until("NOPERM");
   await reader.open("GET /subscribe/__keyevent@0__:set").until("NOPERM");
+  await reader.open("GET /subscribe/__subkeyevent@0__:hset").until("NOPERM");
   await reader.open("GET /subscribe/__keyspace@0__:k").until("subscribe,__keyspace@0__:k,1");
   await reader.open("GET /psubscribe/news:*").until("psubscribe,news:*,1");
   await rest.open("GET /psubscribe/*").until("psubscribe,*,1");
