@@ -198,6 +198,8 @@ export const CALL_CHANGES = 8;
 export const CALL_RECORD_START = 12;
 export const CALL_RECORD_END = 16;
 export const CALL_ENTRY_BYTES = 20;
+/** The room for the records of all calls in the journal. */
+export const CALL_BUFFER_BYTES = 16384;
 export const MAX_DIRECT_ARGUMENTS = 256;
 /** The host copies a longer reply faster. */
 export const MAX_DIRECT_REPLY_BYTES = 2048;

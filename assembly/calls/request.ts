@@ -1,16 +1,15 @@
 // Receives the arguments of a direct call (calls/run.ts). Lua has a memory of its own, so the bytes arrive in
 // parameters. The request is encoded as RESP, and stays in the buffer as its own log record if it changes data.
-import { STATE_ARGC, STATE_ARGV } from "../abi";
+import { CALL_BUFFER_BYTES, STATE_ARGC, STATE_ARGV } from "../abi";
 import { render } from "../base/integers";
 import { MAX_DOUBLE_BYTES } from "../base/doubletext";
 import { Bytes } from "../base/bytes";
 import { renderScore } from "../wire/compat";
 import { writeHead } from "../wire/head";
 
-const BUFFER_BYTES: u32 = 16384;
 /** Room for an argument's header and line ends, and for the surplus of its last chunk. */
 const MARGIN_BYTES: u32 = 64;
-export const BUFFER: usize = memory.data(BUFFER_BYTES);
+export const BUFFER: usize = memory.data(CALL_BUFFER_BYTES);
 const NUMBER: usize = memory.data(MAX_DOUBLE_BYTES, 16);
 const MAX_SAFE_INTEGER: f64 = 9007199254740991;
 
@@ -26,7 +25,7 @@ export abstract class DirectRequest {
   }
   /** Returns true if `length` bytes fit at the address `at`. */
   @inline static fits(at: usize, length: u32): bool {
-    return <u64>(at - BUFFER) + length + MARGIN_BYTES <= BUFFER_BYTES;
+    return <u64>(at - BUFFER) + length + MARGIN_BYTES <= <u64>CALL_BUFFER_BYTES;
   }
   /** Starts a request at the address `at`, where the margin must fit. */
   static begin(at: usize, argc: u32): void {

@@ -2,6 +2,7 @@
 // client. However, it cannot wait, and the server's state does not reject it once the script has written. The
 // commands overwrite the argv table of the request that runs the script, and `end` restores it.
 import {
+  CALL_BUFFER_BYTES,
   STATE_ARGC,
   STATE_CALL_ID,
   STATE_CALL_STATUS,
@@ -84,6 +85,8 @@ export class ScriptCalls {
   #permissions!: ScriptPermissions;
   /** Memory usage exceeded `maxmemory` when the script began. */
   #lacksMemory = false;
+  /** The value of `#writtenBytes` at which the script reaches `lua-write-limit`. */
+  #maxWrittenBytes = Infinity;
   /** The slot of the script's keys; NO_SLOT before the first key. */
   #slot = NO_SLOT;
   /** The arguments, engine state and client settings of the request that runs the script. */
@@ -126,7 +129,8 @@ export class ScriptCalls {
     this.#partialCalls.begin(client, keysAt, keyCount);
   }
 
-  begin(client: ClientConnection): void {
+  /** @param writeLimitBytes 0 for no limit */
+  begin(client: ClientConnection, writeLimitBytes: number): void {
     const { requests } = this.parts;
     const { u32 } = requests.memory;
     this.#savedRequest.save();
@@ -138,6 +142,7 @@ export class ScriptCalls {
     this.#earlierRouter = undefined;
     this.#wasAsking = client.asking;
     client.scriptTimeUs = undefined;
+    this.#maxWrittenBytes = writeLimitBytes === 0 ? Infinity : this.#writtenBytes + writeLimitBytes;
     this.#enter(client, client.database);
     this.#openDirect(client);
   }
@@ -164,8 +169,19 @@ export class ScriptCalls {
     this.runner.timer.stop();
   }
 
+  get isOverWriteLimit(): boolean {
+    return this.#writtenBytes > this.#maxWrittenBytes;
+  }
+
+  /** A running total. After an earlier write of the same transaction, a script's records are logged at once. */
+  get #writtenBytes(): number {
+    const { changes } = this.parts;
+    return changes.loggedBytes + changes.log.pendingBytes;
+  }
+
   #openDirect(client: ClientConnection): void {
     if (this.abortError !== undefined || this.#earlierRouter !== undefined) return;
+    if (this.#writtenBytes + CALL_BUFFER_BYTES > this.#maxWrittenBytes) return; // direct calls check no limit
     // These gates select the commands that `#refusal` examines.
     const writes = this.#permissions.isReadOnly ? NEEDS_WRITES_UNPAUSED : 0;
     this.#direct.open(client, this.#slot, writes | (this.#lacksMemory ? NEEDS_MEMORY : 0));

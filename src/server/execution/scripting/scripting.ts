@@ -89,8 +89,6 @@ export class NodeScripting implements Scripting, ScriptHost {
   compatVersion: CompatVersion = "7.0";
   #protocol: 2 | 3 = 2;
   #writeLimitBytes = 0;
-  /** The value of `#writtenBytes` above which the running script is aborted; 0 without a limit. */
-  #maxWrittenBytes = 0;
   #isOverWriteLimit = false;
   /** True if the running script is a whole request of a bound connection. */
   #marksError = false;
@@ -221,10 +219,8 @@ export class NodeScripting implements Scripting, ScriptHost {
     if (client.tracking !== undefined && this.parts.config.compatVersion === "7.0")
       client.scriptKeys = declaredKeys(args, keyCount);
     this.#marksError = client.boundDatabase !== 0 && !client.isExecuting;
-    const isLimited = this.#writeLimitBytes > 0 && !client.isMaster;
-    calls.begin(client);
+    calls.begin(client, client.isMaster ? 0 : this.#writeLimitBytes);
     changes.deferUnit();
-    this.#maxWrittenBytes = isLimited ? this.#writtenBytes + this.#writeLimitBytes : 0;
     this.parts.longScripts.begin(client, kind, calls);
     if (isNewlyLoaded) calls.excludeScriptTime(); // excludes compilation
     const stop = engine.run(code, KEYS_AT, keyCount);
@@ -319,24 +315,11 @@ export class NodeScripting implements Scripting, ScriptHost {
     return this.calls.client !== undefined;
   }
 
-  /** Direct calls need no check of `lua-write-limit`, because a call comes here whenever their journal is full. */
   call(): string | undefined {
-    const { calls } = this;
-    if (this.#maxWrittenBytes === 0 || this.#writtenBytes <= this.#maxWrittenBytes) return calls.call();
-    // A call that the engine has already run must be logged. The next call then fails.
-    const { isCallUnfinished } = calls;
-    if (isCallUnfinished) calls.call();
-    calls.closeDirect();
-    if (isCallUnfinished) return undefined;
+    if (!this.calls.isOverWriteLimit) return this.calls.call();
     this.#isOverWriteLimit = true;
     this.parts.stats.recordErrorReply(OVER_WRITE_LIMIT.error);
     return OVER_WRITE_LIMIT.error;
-  }
-
-  /** A running total. After an earlier write of the same transaction, a script's records are logged at once. */
-  get #writtenBytes(): number {
-    const { changes } = this.parts;
-    return changes.loggedBytes + changes.log.pendingBytes;
   }
 
   get isCallUnfinished(): boolean {

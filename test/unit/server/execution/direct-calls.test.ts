@@ -220,10 +220,10 @@ test.each<[string, Setting]>([
 });
 
 test("lua-write-limit allows direct calls, and logs a call that the engine has run but not completed", () => {
-  const directives = { "lua-write-limit": "10kb", "notify-keyspace-events": "KA" };
+  const directives = { "lua-write-limit": "20kb", "notify-keyspace-events": "KA" };
   expect(compare([repeated("'INCR', KEYS[1]")], { directives })).toBe(9);
   const requests = [
-    ["EVAL", "while true do redis.call('INCR', 'k') end", 0],
+    ["EVAL", "while true do redis.call('INCR', 'k') end", 1, "k"],
     ["GET", "k"],
   ];
   const { replies, log } = runOnNewNode(requests, { directives, others: [[["PSUBSCRIBE", "*"]]] }).outcome;
