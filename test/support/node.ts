@@ -99,6 +99,7 @@ export class Peer {
   readonly barrierBytes = 0;
   readonly canSendZeroCopy = true;
   queuedBytes = 0;
+  readonly sharedBytes = 0;
   isClosed = false;
   isFinished = false;
   /** If false, the client stops reading: further output counts as queued until `drain`. */

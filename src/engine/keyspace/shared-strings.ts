@@ -18,6 +18,7 @@ export class SharedString {
   constructor(
     private readonly engine: Engine,
     private readonly byRegion: Map<number, SharedString>,
+    private readonly totals: { copiedBytes: number },
     public from: number,
     readonly length: number,
   ) {}
@@ -28,17 +29,22 @@ export class SharedString {
 
   /** Each reader must call this once. */
   release(): void {
-    if (--this.readerCount === 0 && this.#copy === undefined) this.byRegion.delete(regionOf(this.from));
+    if (--this.readerCount > 0) return;
+    if (this.#copy === undefined) this.byRegion.delete(regionOf(this.from));
+    else this.totals.copiedBytes -= this.length;
   }
 
   unshare(): void {
     this.byRegion.delete(regionOf(this.from));
     this.#copy = this.engine.bytes.slice(this.from, this.from + this.length);
     this.from = 0;
+    this.totals.copiedBytes += this.length;
   }
 }
 
 export class SharedStrings {
+  /** The size of the copies that still have a reader. */
+  copiedBytes = 0;
   readonly #byRegion = new Map<number, SharedString>();
 
   constructor(private readonly engine: Engine) {}
@@ -54,7 +60,7 @@ export class SharedStrings {
     if (shared === undefined)
       this.#byRegion.set(
         regionOf(ptr),
-        (shared = new SharedString(this.engine, this.#byRegion, ptr, length)),
+        (shared = new SharedString(this.engine, this.#byRegion, this, ptr, length)),
       );
     shared.readerCount++;
     return shared;

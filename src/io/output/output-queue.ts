@@ -29,6 +29,8 @@ const MAX_BLOCK_BYTES = 16_384;
 const MESSAGE_BYTES = 4_194_304;
 /** Without socket messages, segments are joined up to this size, because a write costs more than their copy. */
 const JOINED_BYTES = 131_072;
+/** The memory of a segment's objects. */
+const SEGMENT_BYTES = 128;
 
 let joined: Uint8Array | undefined;
 
@@ -50,6 +52,7 @@ export class OutputQueue {
   #first: Segment | undefined;
   #last: Segment | undefined;
   #block: Block | undefined;
+  #borrowedBytes = 0;
 
   /** @param isPlaintext true if the bytes may be written to the socket's descriptor */
   constructor(
@@ -68,6 +71,12 @@ export class OutputQueue {
   /** Appends the bytes without a copy, and releases them when they are written or discarded. */
   borrow(source: BorrowedBytes): void {
     this.#append(source, 0, source.length);
+    this.#borrowedBytes += source.length;
+  }
+
+  /** The part of `byteCount` for which the queue needs no memory of its own. */
+  get sharedBytes(): number {
+    return Math.max(0, this.#borrowedBytes - this.segmentCount * SEGMENT_BYTES);
   }
 
   #blockFor(length: number): Block {
@@ -148,6 +157,7 @@ export class OutputQueue {
       segment.start += length;
       leftBytes -= length;
       this.byteCount -= length;
+      if (!(segment.source instanceof Block)) this.#borrowedBytes -= length;
       if (segment.start < segment.end) return;
       segment.source.release();
       this.#first = segment.next;

@@ -241,6 +241,11 @@ export class Connection implements Outlet, Resource, SocketReader, SocketReceive
     return this.#queue.byteCount;
   }
 
+  /** The part of `queuedBytes` that `sendZeroCopy` has not copied. */
+  get sharedBytes(): number {
+    return this.#queue.sharedBytes;
+  }
+
   /** Input that waits for its time slice, or for the client to read. 0 while the server makes the client wait. */
   get backlogBytes(): number {
     if (this.#handler?.isSuspended === true) return 0;

@@ -13,17 +13,20 @@ const MIN_SCAN_TRAFFIC_BYTES = 4 << 20;
 
 export class ClientEviction {
   #limitBytes = Infinity;
+  #isDefaultLimit = true;
   #scannedAtTrafficBytes = 0;
 
   constructor(
     config: Config,
     private readonly stats: Stats,
+    private readonly sharedStrings: { readonly copiedBytes: number },
     private readonly clients: () => Iterable<ClientConnection>,
   ) {
     const updateLimit = (): void => {
       const limit = config.number("maxmemory-clients");
       const bytes = limit < 0 ? (config.number("maxmemory") * -limit) / 100 : limit;
       this.#limitBytes = bytes === 0 ? Infinity : Math.max(bytes, MIN_LIMIT_BYTES);
+      this.#isDefaultLimit = config.isDefault("maxmemory-clients");
     };
     config.watch("maxmemory-clients", updateLimit);
     config.watch("maxmemory", updateLimit);
@@ -47,15 +50,21 @@ export class ClientEviction {
   /** Pipelines could exhaust the memory before the cron runs. */
   checkOutput(client: ClientConnection): void {
     if (this.isScanDue) this.evictIfNeeded();
-    else if (client.outputBytes > this.#limitBytes) this.#evictAmong([client]);
+    else if (client.outputBytes - this.#exemptBytesOf(client) > this.#limitBytes) this.#evictAmong([client]);
   }
 
   evictIfNeeded(): void {
     if (this.#limitBytes === Infinity) return;
     this.#scannedAtTrafficBytes = this.#trafficBytes;
-    let total = 0;
-    for (const client of this.clients()) if (client.isMemoryCounted) total += client.memoryBytes;
+    let total = this.#isDefaultLimit ? this.sharedStrings.copiedBytes : 0;
+    for (const client of this.clients())
+      if (client.isMemoryCounted) total += client.memoryBytes - this.#exemptBytesOf(client);
     if (total > this.#limitBytes) this.#evictAmong(this.clients());
+  }
+
+  /** Only real memory reaches the default limit. An explicit limit counts every reply in full, as in Redis. */
+  #exemptBytesOf({ connection }: ClientConnection): number {
+    return this.#isDefaultLimit ? connection.sharedBytes : 0;
   }
 
   #evictAmong(clients: Iterable<ClientConnection>): void {

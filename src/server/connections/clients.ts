@@ -75,7 +75,9 @@ export class Clients implements ClientHost {
     this.requests = parts.requests;
     this.users = parts.users;
     this.outputLimits = new OutputLimits(config, parts.stats);
-    this.eviction = new ClientEviction(config, parts.stats, () => this.all());
+    this.eviction = new ClientEviction(config, parts.stats, parts.requests.memory.sharedStrings, () =>
+      this.all(),
+    );
     this.checks = new ClientChecks(this, config);
     const applyLimits = (): void => {
       for (const client of this.#all.values()) if (!client.isMaster) this.#applyLimits(client);

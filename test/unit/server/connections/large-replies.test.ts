@@ -1,6 +1,6 @@
 // Tests replies that refer to a value in the engine's memory. The client must receive the value as it was when
 // GET ran, however late the socket accepts it.
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { finishRequests } from "../../../../src/embed/nodes/node-reset.ts";
 import type { Checks } from "../../../../src/engine/checked.ts";
 import type { Memory } from "../../../../src/engine/memory.ts";
@@ -239,6 +239,32 @@ test.each([{ "client-output-buffer-limit": "normal 250000 0 0" }, { "maxmemory-c
     expect(memory.sharedStrings.count).toBe(0);
   },
 );
+
+test("the default of maxmemory-clients does not count the values that are sent from their place", () => {
+  const { node, writer } = start();
+  const valueBytes = 8 << 20;
+  writer.must("SETRANGE", "k", valueBytes - 1, "x");
+  const count = Math.ceil(node.config.number("maxmemory-clients") / valueBytes) + 1;
+  const reader = new Reader(node, 0).send("GET k\r\n".repeat(count));
+  writer.must("DEL", "k"); // all replies now share one copy
+  node.clients.eviction.evictIfNeeded();
+  expect(reader.connection.queuedBytes).toBeGreaterThan(count * valueBytes);
+});
+
+test("the default of maxmemory-clients counts the copies of values that have changed", () => {
+  const { node, writer } = start();
+  using _ = spyOn(node.config, "isDefault").mockReturnValue(true);
+  writer.must("CONFIG", "SET", "maxmemory-clients", 2.5 * LENGTH);
+  const readers = [0, 1, 2].map(() => {
+    const reader = new Reader(node, 0).send("GET k\r\n");
+    writer.must("SET", "k", OTHER);
+    return reader;
+  });
+  node.clients.eviction.evictIfNeeded();
+  expect(readers.filter(({ connection }) => connection.isClosed)).toHaveLength(1);
+  for (const reader of readers) reader.drain();
+  expect(node.clients.requests.memory.sharedStrings.copiedBytes).toBe(0);
+});
 
 test("a value waits at the reply barrier", () => {
   const { node, writer } = start();
