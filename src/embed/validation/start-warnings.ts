@@ -77,15 +77,16 @@ export function explainUnknown(method: StartFunction, name: string): string | un
 /** Throws an ArgumentError if ignoring an option would lose the data, or leave the nodes without a password. */
 export function refuseMisplaced(method: StartFunction, options: Options): void {
   const config = isObject(options.config) ? options.config : {};
-  const directives = Object.keys(config)
-    .filter((name) => config[name] !== undefined)
-    .map((name) => findDirective(name));
-  const hasLogin =
-    method === "openServer" || options.users !== undefined || directives.includes("requirepass");
+  const directives = new Set(
+    Object.keys(config)
+      .filter((name) => config[name] !== undefined)
+      .map((name) => findDirective(name)),
+  );
+  const hasLogin = method === "openServer" || options.users !== undefined || directives.has("requirepass");
   const refuse = (name: string, advice: string): never => {
     throw new ArgumentError(`${method} does not accept ${name}: ${advice}`);
   };
-  if (directives.includes("dir") && options.dir === undefined)
+  if (directives.has("dir") && options.dir === undefined)
     refuse(
       "config.dir",
       method === "startSentinels" ? "its nodes always use a temporary directory" : "use the option 'dir'",
