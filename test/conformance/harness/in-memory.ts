@@ -19,14 +19,15 @@ export async function compareInMemory(
     "enable-debug-command": "yes",
     "repl-diskless-sync-delay": 0,
   };
-  await using server = await startServer({
-    intercept: "redis://conformance.invalid",
-    config: { ...flags, ...(peer && { "compat-version": 8 }) },
-  });
-  const inMemory = { connect: () => Client.open(server.port, { host: server.host }) };
   const scope = new Scope();
   try {
     const real = await (peer === undefined ? startRedis(scope, flags) : startPeer(scope, peer, flags));
+    await using server = await startServer({
+      intercept: "redis://conformance.invalid",
+      realServers: `127.0.0.1:${real.port}`,
+      config: { ...flags, ...(peer && { "compat-version": 8 }) },
+    });
+    const inMemory = { connect: () => Client.open(server.port, { host: server.host }) };
     if (mode === "cluster") await Promise.all([real, inMemory].map(ownAllSlots));
     const pair = { theirs: await real.connect(), ours: await inMemory.connect(), peer };
     const differences = await compareStream(pair, steps, mode);

@@ -133,7 +133,8 @@ test.skipIf(!hasPeer("redis"))(
       async () => (await replicationInfo(replica)).get("master_sync_error") === reason,
       reason,
     );
-    expect(await replica.ask("KEYS", "*")).toEqual(["before"]);
+    expect(await replica.text("INFO", "keyspace")).toContain("db0:keys=1,");
+    expect(await replica.ask("GET", "after")).toStartWith("-MASTERDOWN");
     await writer.must("DEL", "numbers");
     await expectReplicated(writer, replica);
     expect((await replicationInfo(replica)).has("master_sync_error")).toBe(false);

@@ -67,10 +67,10 @@ describe("the AOF", () => {
 
   test("is not rewritten in the middle of a script", async () => {
     const [server] = await startWithKeys(DURABLE);
-    const subscriber = await subscribe(server);
     const before = [["MULTI"], ["BGREWRITEAOF"], ["EXEC"]]; // schedules the rewrite
-    await startLongScript(server, twoWrites(`${spin(500)} ${SIGNAL} ${GATE}`), { keys: KEYS, before });
-    await subscriber.read();
+    const log = "redis.log(redis.LOG_WARNING, 'at the gate')"; // a message would wait for the script's writes
+    await startLongScript(server, twoWrites(`${spin(500)} ${log} ${GATE}`), { keys: KEYS, before });
+    await server.child.waitForOutput(/at the gate/);
     expect(await values(await restart(server, DURABLE))).toEqual(OLD);
   });
 
