@@ -71,20 +71,29 @@ export class DumpRecord {
     const path = this.#dumpPath;
     const last = partsOf(files.manifest).at(-1);
     if (last === undefined || this.#name === "" || !exists(path)) return false;
-    const { createdSeconds, newerThan } = readRdbHeader(path);
+    const { createdSeconds, isForeign, newerThan } = readRdbHeader(path);
     if (newerThan !== undefined && newerThan === files.fingerprint) return true;
     if (!this.parts.dataDirectory.isDurable) return false;
+    const basePath = files.manifest.base && files.pathOf(files.manifest.base);
+    const secondsAfterBase = basePath ? createdSeconds - readRdbHeader(basePath).createdSeconds : NaN;
     if (exists(this.#path)) {
       const content = this.#read();
       if (content === undefined || this.#isKnown(content)) return false;
     } else if (newerThan === undefined) {
       // Redis does not mark a file that it saves without its AOF.
-      return isAofImplied && createdSeconds * 1000 > changedAtMs(files.pathOf(last));
+      if (!isAofImplied) return false;
+      if (createdSeconds * 1000 > changedAtMs(files.pathOf(last))) return true;
+      // Redis starts no save during a rewrite, so only a copy gives the base a later time than such a save.
+      const isCopied = secondsAfterBase > 0 && changedAtMs(basePath!) > (createdSeconds + 2) * 1000;
+      if (!isForeign || !isCopied) return false;
+      throw new StartError(
+        `${path} may be newer than the AOF in ${files.directory}, because a copy has changed the times of the files. Set appendonly yes if their server had the AOF on, or else appendonly no`,
+      );
     } else {
       // A copy of the directory has another fingerprint, so only a later base proves that the AOF was on again.
-      const { base } = files.manifest;
-      if (base === undefined || !(createdSeconds >= readRdbHeader(files.pathOf(base)).createdSeconds))
-        return false;
+      if (!(secondsAfterBase >= 0)) return false;
+      if (isAofImplied && secondsAfterBase > 0 && newerThan.endsWith(`-${sizeOf(files.pathOf(last))}`))
+        return true;
     }
     throw new StartError(
       `${path} was not saved with the AOF in ${files.directory}, and only one of them can be loaded. To load the RDB file, move ${this.#aofFiles} away. To load the AOF, move ${path} away`,

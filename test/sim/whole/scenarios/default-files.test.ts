@@ -2,6 +2,7 @@
 import { expect } from "bun:test";
 import { remove } from "../../../../src/io/disk.ts";
 import { StartError } from "../../../../src/io/serving/start-error.ts";
+import { REDIS_VERSIONS } from "../../../../src/resp/compatibility.ts";
 import { rootOf, type Simulation } from "../../io/simulation.ts";
 import { type Directives, Server } from "../server.ts";
 import { killAndRestart, scenario, shutDown, start, untilInfo } from "../steps.ts";
@@ -170,7 +171,7 @@ scenario("a copy of the whole directory starts, also without the record", async 
 });
 
 scenario(
-  "a dump that was saved while the AOF was off loads, and stops the start in a copied directory",
+  "a dump that was saved while the AOF was off loads, and stops the start of a copy whose base has the same second",
   async (sim) => {
     for (const isCopied of [false, true]) {
       const server = await startWithKey(sim, {}, isCopied ? 1 : 2);
@@ -195,6 +196,40 @@ scenario(
     server.volume.write("dump.rdb", other.volume.read("dump.rdb")!);
     expect(await restartAndGet(sim, server)).toBe("new");
     expect(await restartAndGet(sim, server)).toBe("new");
+  },
+);
+
+scenario("a copied directory loads a later dump whose mark matches the AOF's size", async (sim) => {
+  const server = await startWithKey(sim);
+  await server.must("CONFIG", "SET", "appendonly", "no");
+  await server.must("SET", "key", "new");
+  await sim.sleep(2000);
+  await shutDown(sim, server);
+  await server.copyDirectory();
+  expect(await restartAndGet(sim, server)).toBe("new");
+});
+
+scenario(
+  "a copy of a Redis directory needs a directive if its dump may be newer than its AOF",
+  async (sim) => {
+    for (const [number, version] of [REDIS_VERSIONS["7.0"], "7.2.11"].entries()) {
+      const server = await startWithKey(sim, { rdbchecksum: "no" }, number + 1);
+      await sim.sleep(2000);
+      await server.must("SAVE");
+      await server.must("SET", "key", "new");
+      server.kill();
+      server.remove(RECORD);
+      const dump = Buffer.from(server.volume.read("dump.rdb")!);
+      dump.write(version, dump.indexOf(REDIS_VERSIONS["7.0"]));
+      server.volume.write("dump.rdb", dump);
+      await sim.sleep(3000);
+      await server.copyDirectory();
+      if (number > 0) {
+        await server.expectRefusal(/appendonly yes.*appendonly no/);
+        server.configure({ appendonly: "yes" });
+      }
+      expect(await restartAndGet(sim, server)).toBe("new");
+    }
   },
 );
 
