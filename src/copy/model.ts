@@ -102,6 +102,8 @@ export interface StoredSource extends KeySource {
   readonly fingerprint: string;
   /** The part that the flushes have removed, if the source is AOFs that stop before a flush. */
   readonly flushed?: StoredSource | undefined;
+  /** Beside that part: the AOFs with keys that are read to their end, because their shards were not flushed. */
+  readonly unflushedPaths?: readonly string[];
   /** In that part, the databases that have since been swapped with a database that was not flushed. */
   readonly swappedDatabases?: readonly number[];
   /** Set if one of the undone flushes may have been intended. Lists the flushes, and explains how to choose. */

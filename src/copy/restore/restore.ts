@@ -101,8 +101,10 @@ export async function restore(options: RestoreOptions, ui: OperatorUi): Promise<
   const directories = findNodeDirectories(paths);
   // A stop point in the past leaves out the later writes on purpose.
   const isStopped = stop !== undefined && !("untilSecond" in stop && stop.untilSecond * 1000 > nowMs());
-  const checkUse = async (): Promise<string[]> => {
-    const signs = await inUseWarnings(isStopped ? [] : directories);
+  const checkUse = async (unflushedPaths: readonly string[] = []): Promise<string[]> => {
+    const signs = await inUseWarnings(
+      directories.filter((each) => !isStopped || (unflushedPaths.includes(each.source) && each.hasChanged)),
+    );
     requireIdle(signs, options);
     return signs;
   };
@@ -134,7 +136,7 @@ export async function restore(options: RestoreOptions, ui: OperatorUi): Promise<
     ...swapWarnings(source, selection),
     ...localClockWarnings(deployment, "The target's clock decides which keys have expired."),
     ...(await Promise.all(directories.map((each) => directiveWarnings(each.path, deployment)))).flat(),
-    ...(await checkUse()),
+    ...(await checkUse(source.unflushedPaths)),
   ];
   const conflicts = isOnlyFlushed ? await findConflicts(read, deployment, warnings) : new ConflictList();
   if (replaces && !destination.isRerun) refuseDoubtfulOverwrites(source, selection, conflicts);
@@ -177,7 +179,7 @@ export async function restore(options: RestoreOptions, ui: OperatorUi): Promise<
   writer.deletesExpired = !isOnlyFlushed;
   const keeping = keepsExisting ? new KeepingRestore(deployment, writer, options.conflictPrefix) : undefined;
   await load(source, needs.bytes, () => keeping?.run(read) ?? read(writer), { writer, indexes }, ui);
-  const lateUse = await checkUse().catch((error: unknown) => {
+  const lateUse = await checkUse(source.unflushedPaths).catch((error: unknown) => {
     writer.close();
     throw error instanceof OperatorError ? new OperatorError(`${error.message}\n${OUTDATED}`) : error;
   });

@@ -74,6 +74,21 @@ test.each(variants(["a node", "the proxy"], 1))(
   },
 );
 
+test("an empty target must not miss the writes that a shard without a flush receives meanwhile", async () => {
+  const [cluster, empty] = await Promise.all([cleanCluster(), startDeployment(scope)]);
+  const [first, second] = await Promise.all(cluster.masters.map((master) => master.connect()));
+  await second!.must("SET", "a", "old");
+  await first!.mustAll([["SET", "b", "old"], ["FLUSHALL"]]);
+  const restoreDuring = (write: () => Promise<unknown>) =>
+    undoFlush(cluster, "", empty, () => write().then(() => true));
+  expect(await failureOf(restoreDuring(() => second!.must("SET", "a", "new")))).toContain(
+    "--allow-live-source",
+  );
+  await empty.empty();
+  await restoreDuring(() => first!.must("SET", "b", "new"));
+  expect(await empty.client.must("MGET", "a", "b")).toEqual(["new", "old"]);
+});
+
 test("another shard's intended flush stays, and an empty target gets every database", async () => {
   const [cluster, empty] = await Promise.all([cleanCluster(), startDeployment(scope)]);
   const [first, second] = await Promise.all(cluster.masters.map((master) => master.connect()));

@@ -27,10 +27,11 @@ export async function undoFlush(
   source: TestDeployment,
   line = "",
   target: { readonly port: number } = source,
+  onPlan?: () => Promise<boolean>,
 ): Promise<RestoreReport & { readonly output: string }> {
   const flags = new Flags("restore", `--before-flush ${line}`.trim().split(" "));
   const [path, ...morePaths] = source.masters.map(({ dir }) => dir);
-  const ui = new RecordingUi(() => !flags.has("dry-run"));
+  const ui = new RecordingUi(onPlan ?? (() => !flags.has("dry-run")));
   const options = {
     path: path!,
     morePaths,

@@ -171,6 +171,15 @@ test("an incomplete end is left out and stays in the file, and other damage is r
   expect(await failureOf(read(dir))).toContain("but not its manifest");
 });
 
+test("a damaged length is not mistaken for an incomplete end", async () => {
+  const dir = nodeWith("@200; SET a 1; @201");
+  appendFileSync(join(dir, INCREMENT), "*3\r\n$3\r\nSET\r\n$1\r\nb\r\n$99999\r\n2\r\n");
+  expect(await keysOf(dir)).toEqual({ a: "1" });
+  appendFileSync(join(dir, INCREMENT), logOf("SET c 3"));
+  expect(await failureOf(read(dir))).toMatch(/damaged at byte 73: .*complete commands follow/);
+  expect(await keysOf(dir, { untilSecond: 200 })).toEqual({ a: "1" });
+});
+
 test("the writes that a machine crash has left only in the journal are read", async () => {
   const dir = nodeWith("SET a 1");
   const record = Buffer.concat([Buffer.alloc(24), logOf("SET b 2")]);
@@ -341,6 +350,20 @@ test("--until uses a replica only if its AOF reaches the time", async () => {
   const paths = [master, nodeWith("@150; SET b 1; @200; SET b 2", confOf("c", TWO_SHARDS))];
   expect(await keysOf(paths, { untilSecond: 199 })).toEqual({ b: "1" });
   expect(await failureOf(read(paths, { untilSecond: 250 }))).toContain("a rewrite has removed the history");
+});
+
+test("--until needs the AOF of a node whose slots have moved since", async () => {
+  const slot = slotOf("b");
+  const target = nodeWith(`@200; SET a 1; @300; ECHO slotmesh:arrived_${slot}`);
+  const source = nodeWith(`@200; SET b 2; @300; ${leaving(slot)}`);
+  expect((await read(target, { untilSecond: 250 })).gaps).toEqual([
+    expect.stringContaining(`has imported slot ${slot}`),
+  ]);
+  expect(await read([target, source], { untilSecond: 250 })).toMatchObject({
+    keys: { a: "1", b: "2" },
+    gaps: [],
+  });
+  expect((await read(target, { untilSecond: 300 })).gaps).toEqual([]);
 });
 
 test("flushes at distant times cause a warning", async () => {

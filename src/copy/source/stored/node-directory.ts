@@ -13,7 +13,7 @@ export class NodeDirectory {
   readonly #version: string;
 
   /** Create it before the data is read. `source` is a manifest, a single-file AOF or an RDB file. */
-  constructor(private readonly source: string) {
+  constructor(readonly source: string) {
     this.path = directoryOf(source);
     this.#version = this.#currentVersion();
   }

@@ -1,8 +1,10 @@
 // Scans an AOF for the places at which a replay can stop. Each place lies between two transactions or scripts.
+import { Buffer } from "node:buffer";
 import { DATABASE_COUNT } from "../../../../../assembly/abi.ts";
 import { RESET } from "../../../../bucket/layout.ts";
 import { OperatorError } from "../../../../client/errors.ts";
 import { AofError, AofScanner } from "../../../../log/aof-scanner.ts";
+import { endsWithCommand } from "../../../../log/aof-tail.ts";
 import { parseControlRecord } from "../../../../migration/control-records.ts";
 import { hasRdbSignature } from "../../../../rdb/header.ts";
 import { byteText } from "../../../../resp/byte-text.ts";
@@ -54,6 +56,10 @@ export class AofHistory {
   lastImportWrites = 0;
   /** True if the AOF has a control record of a slot migration. */
   hasMigration = false;
+  /** The first slot of each atomic import after `untilSecond`. */
+  readonly laterImports = new Set<number>();
+  /** The first slot of each atomic export. */
+  readonly exports = new Set<number>();
   /** When the base file's snapshot was taken. */
   baseSecond: number | undefined;
   isBaseEmpty = true;
@@ -117,6 +123,9 @@ export class AofHistory {
     rdb?.finish();
     this.end = { file, offset: scanner?.completeOffset ?? readBytes, writes: this.end.writes };
     this.isTorn = this.end.offset < readBytes;
+    const argumentAt = scanner?.unfinishedArgumentAt;
+    if (argumentAt !== undefined && endsWithCommand(await readFrom(file, argumentAt)))
+      throw new AofError("a length exceeds the file, although complete commands follow", argumentAt);
     if (!file.isBase || !BASE_NAME.test(file.path)) return;
     if (this.isTorn) throw damaged(file, this.end.offset, "the file is truncated");
     // Commands in a base file are a snapshot, not a history.
@@ -151,7 +160,12 @@ export class AofHistory {
 
   #onCommand(name: string, argument: string, nextArgument: string): void {
     if (name === "SELECT") this.#database = Number(argument);
-    if (name === "ECHO" && parseControlRecord(argument)?.type === "database") this.#database = undefined;
+    // The scanner may have cut the list of slots, so only the first slot is reliable.
+    const record =
+      name === "ECHO" ? parseControlRecord(argument.replace(/( \d{1,5})[- ].*/, "$1")) : undefined;
+    if (record?.type === "database") this.#database = undefined;
+    if (record?.type === "leaving") this.exports.add(record.slots[0]!);
+    if (record?.type === "arrived" && this.afterUntil !== undefined) this.laterImports.add(record.slots[0]!);
     this.hasMigration ||= name === "ECHO" && /^slotmesh:(arrived|leaving|left|stale) /.test(argument);
     if (name === "RESTORE-ASKING" || (name === "ECHO" && argument.startsWith("slotmesh:arrived "))) {
       this.lastImportWrites = this.#writes;
@@ -192,6 +206,16 @@ export class AofHistory {
     if (this.#pendingFlush.isRepeat) return;
     for (const database of flushed) this.#emptied.set(database, this.flushes.length);
   }
+}
+
+async function readFrom(file: AofFile, offset: number): Promise<Uint8Array> {
+  const pieces: Uint8Array[] = [];
+  let at = 0;
+  for await (const chunk of file.chunks()) {
+    if (at + chunk.length > offset) pieces.push(chunk.subarray(Math.max(0, offset - at)));
+    at += chunk.length;
+  }
+  return Buffer.concat(pieces);
 }
 
 const damaged = ({ path }: AofFile, offset: number, reason: string): OperatorError =>

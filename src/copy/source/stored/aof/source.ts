@@ -205,6 +205,14 @@ class StoredAofs implements StoredSource {
     this.#flushedIndexes = new Set(beforeFlush.filter(({ options }) => options.length > 0).map(versionText));
   }
 
+  get unflushedPaths(): string[] {
+    if (this.flushed === undefined) return [];
+    const unflushed = this.shards.filter(
+      ({ cut, hashSlots }) => cut.flush === undefined && hashSlots.size > 0,
+    );
+    return unflushed.map(({ cut }) => cut.history.aof.path);
+  }
+
   get flushDoubt(): string | undefined {
     return this.facts.doubt;
   }
