@@ -1,10 +1,13 @@
 // Decides which addresses of a standalone server or a Sentinel set may receive the monitor's password. A replica
 // announces its own address, so any client that may replicate could otherwise collect that password.
+import { areAllLoggedInAs, MARKING_FIELD } from "../acl/replica-proofs.ts";
+import { DEFAULT_USER } from "../acl/users.ts";
 import { addressText } from "../client/address.ts";
 import type { CommandLink } from "../client/command-link.ts";
 import { ignoreNodeFailure } from "../client/errors.ts";
 import { readInfo } from "../client/info.ts";
-import { numberedIn } from "../resp/info-fields.ts";
+import { byteText, fromUnicode } from "../resp/byte-text.ts";
+import { type Info, numberedIn } from "../resp/info-fields.ts";
 import type { LocatedMember, MonitorTarget, NodeAddress } from "./source.ts";
 
 export const UNTRUSTED = {
@@ -48,20 +51,17 @@ export class TrustedAddresses {
   }
 }
 
-/**
- * A slotmesh master marks each replica that lacks the reader's password (acl/replica-proofs.ts). Redis and Valkey do
- * not show which connection has announced an address, so all of their replicas must be logged in as the monitor's user.
- */
 async function verifiedReplicasOf(link: CommandLink): Promise<string[]> {
-  const isMarking = (await readInfo(link, "server")).has("slotmesh_version");
-  const list = async (): Promise<string[]> =>
-    isMarking ? [] : (await link.text("CLIENT", "LIST", "TYPE", "replica")).split("\n").filter(Boolean);
+  const marked = await readInfo(link, "replication");
+  if (marked.has(MARKING_FIELD)) return unmarkedReplicasIn(marked);
+  const list = (): Promise<string> => link.text("CLIENT", "LIST", "TYPE", "replica");
   const [before, info, after] = await Promise.all([list(), readInfo(link, "replication"), list()]);
-  // A connection that is in both lists was there during INFO, so the count excludes any other.
-  const stable = before.filter((line) => after.some((other) => other.split(" ")[0] === line.split(" ")[0]));
-  const own = stable.filter((line) => line.includes(` user=${link.target.username ?? "default"} `));
-  if (!isMarking && own.length !== Number(info.get("connected_slaves"))) return [];
-  return [...numberedIn(info, "slave").values()]
+  const { username = DEFAULT_USER } = link.target;
+  const user = username instanceof Uint8Array ? byteText(username) : fromUnicode(String(username));
+  return areAllLoggedInAs(user, before, info, after) ? unmarkedReplicasIn(info) : [];
+}
+
+const unmarkedReplicasIn = (info: Info): string[] =>
+  [...numberedIn(info, "slave").values()]
     .filter((replica) => !replica.has("unverified"))
     .map((replica) => addressText({ host: replica.get("ip") ?? "", port: Number(replica.get("port")) }));
-}

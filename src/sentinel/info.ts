@@ -2,17 +2,9 @@
 // confirm promotions, and reconfigure servers that have the wrong role or replicate from the wrong master.
 import { infoFields } from "../resp/info-fields.ts";
 import { sendReplicaOf, confirmPromotion } from "./failover.ts";
-import {
-  type Address,
-  formatHostPort,
-  type Master,
-  type Replica,
-  type Role,
-  type Server,
-} from "./instance.ts";
-import { addReplica, pruneReplicas } from "./masters.ts";
+import type { Master, Replica, Role, Server } from "./instance.ts";
 import { isPromoted } from "./phase.ts";
-import { parseAddress } from "./state.ts";
+import { discoverReplicas } from "./replica-discovery.ts";
 import type { StepContext } from "./step-context.ts";
 
 /**
@@ -49,43 +41,6 @@ function updateRunId(step: StepContext, server: Server, runId: string): void {
       server.rebootSinceMs = step.nowMs;
   }
   server.runId = runId;
-}
-
-/**
- * Adds the replicas that a master lists in INFO, in lines such as
- * `slave0:ip=127.0.0.1,port=6380,state=online,…`.
- */
-function discoverReplicas(step: StepContext, master: Master, fields: ReadonlyMap<string, string>): void {
-  for (const [name, value] of fields) {
-    if (!/^slave\d/.test(name)) continue;
-    const { ip, port, unverified } = Object.fromEntries(
-      value.split(",").map((pair) => pair.split("=", 2)),
-    ) as Partial<Record<string, string>>;
-    if (ip === undefined || port === undefined) continue;
-    const address = parseAddress(step.state, ip, port);
-    if (typeof address === "string") continue;
-    if (unverified !== undefined) {
-      warnOfUnverified(step, master, address);
-      continue;
-    }
-    const replica = addReplica(step.state, master, address, step.nowMs);
-    if (replica === undefined) continue;
-    step.emitInstanceEvent("notice", "+slave", replica);
-    pruneReplicas(step, master);
-    step.save();
-  }
-}
-
-/** The master marks a replica that does not have this sentinel's password already (acl/replica-proofs.ts). */
-function warnOfUnverified(step: StepContext, master: Master, address: Address): void {
-  const isKnown = master.replicas.has(formatHostPort(step.state.announcedHost(address), address.port));
-  if (isKnown) return;
-  step.warnOccasionally(
-    "unverified",
-    `Ignoring the replica ${formatHostPort(address.host, address.port)} of ${master.name}, which would learn auth-pass ` +
-      "from a login. Give it the same users as its master. If it is a trusted server of Redis or Valkey, add " +
-      `'sentinel known-replica ${master.name} ${address.host} ${address.port}' to the file of each stopped sentinel`,
-  );
 }
 
 function updateReplicationState(

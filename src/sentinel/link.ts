@@ -2,7 +2,8 @@
 // pending replies and PING timestamps. Another sentinel counts as a separate instance for each master that
 // both sentinels monitor. Those instances share one link, so one PING per second suffices for any number of
 // masters.
-import type { Instance, Peer } from "./instance.ts";
+import type { ReplyValue } from "../resp/reply-reader.ts";
+import type { Instance, Master, Peer } from "./instance.ts";
 
 /** Identifies a connection. The state machine allocates these IDs and never reuses them. */
 export type ChannelId = number;
@@ -12,7 +13,15 @@ export type PendingReply =
   | { readonly type: "ignored" }
   | { readonly type: "ping" | "info" | "hello"; readonly instance: Instance }
   /** SENTINEL IS-MASTER-DOWN-BY-ADDR. */
-  | { readonly type: "state"; readonly peer: Peer };
+  | { readonly type: "state"; readonly peer: Peer }
+  | ReplicaCheck;
+
+/** Collects the replies to the requests that verify a master's replicas (replica-discovery.ts). */
+export interface ReplicaCheck {
+  readonly type: "replicas";
+  readonly instance: Master;
+  readonly replies: ReplyValue[];
+}
 
 export interface InstanceLink {
   /**

@@ -8,6 +8,7 @@ import { handleHello } from "./hello.ts";
 import { handleInfo } from "./info.ts";
 import type { Instance, Peer } from "./instance.ts";
 import type { PendingReply, InstanceLink } from "./link.ts";
+import { handleCheckReply } from "./replica-discovery.ts";
 import type { StepContext } from "./step-context.ts";
 
 /**
@@ -35,6 +36,8 @@ function dispatchReply(step: StepContext, pending: PendingReply, value: ReplyVal
       if (typeof value === "string" && pending.instance.kind !== "sentinel")
         handleInfo(step, pending.instance, value);
       return;
+    case "replicas":
+      return handleCheckReply(step, pending, value);
     case "hello":
       // The hello was not published, so send the next one without waiting for the hello period.
       if (value instanceof ReplyError) pending.instance.helloSentAtMs = 0;

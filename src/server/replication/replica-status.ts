@@ -1,4 +1,5 @@
 // The replication section of INFO, and the status of each replica for INFO and metrics.
+import { MARKING_FIELD } from "../../acl/replica-proofs.ts";
 import type { Config } from "../../config/config.ts";
 import { steadyMs } from "../../io/clock.ts";
 import type { Backlog } from "../../replication/backlog.ts";
@@ -45,7 +46,7 @@ export function replicationFields(
   machine: ReplicaMachine,
   backlog: Backlog,
   config: Config,
-  isVerified: (link: ReplicaLink) => boolean,
+  isVerified: ((link: ReplicaLink) => boolean) | undefined,
 ): readonly Field[] {
   const isReplica = machine.master !== undefined;
   const hasDiverged = mayDifferFromStream && !hasHistory;
@@ -58,8 +59,9 @@ export function replicationFields(
     ...(hasMinimum ? [["min_slaves_good_slaves", goodCount] satisfies Field] : []),
     ...replicas.map((link, i): Field => [
       `slave${i}`,
-      { ...replicaStatus(link), ...(!isVerified(link) && { unverified: 1 }) },
+      { ...replicaStatus(link), ...(isVerified?.(link) === false && { unverified: 1 }) },
     ]),
+    ...(isVerified && replicas.length > 0 ? [[MARKING_FIELD, 1] satisfies Field] : []),
     ...types.fields(),
     ["master_failover_state", failover],
     ["master_replid", history.replId],

@@ -55,7 +55,9 @@ function proofsOf({
   state,
   users,
 }: Pick<ReplicaParts, "config" | "state" | "users">): string | undefined {
-  const proofs = state.cluster ? "" : replicaProofsOf(users, config.text("masteruser") || DEFAULT_USER);
+  const proofs = state.isClusterMember
+    ? ""
+    : replicaProofsOf(users, config.text("masteruser") || DEFAULT_USER);
   return proofs === "" ? undefined : PROOFS_CAPABILITY + proofs;
 }
 

@@ -144,8 +144,9 @@ export class NodeReplication implements Replication {
   /** @param reader the user who asks. A replica that would learn this user's password from a login is marked. */
   fields(reader?: User): readonly Field[] {
     const { backlog, config, users } = this.parts;
-    const hashes = this.state.cluster ? [] : Array.from(reader?.rules.passwordHashes ?? []);
-    const isVerified = (link: ReplicaCredentials): boolean => mayReceiveLogin(users, link, hashes);
+    const hashes = this.state.isClusterMember ? [] : Array.from(reader?.rules.passwordHashes ?? []);
+    const isVerified =
+      hashes.length === 0 ? undefined : (link: ReplicaCredentials) => mayReceiveLogin(users, link, hashes);
     return replicationFields(this.state, this.master, this.replica.machine, backlog, config, isVerified);
   }
 }

@@ -85,6 +85,11 @@ export class ReplicationState {
     return this.historyStatus === "valid";
   }
 
+  /** False without cluster mode, and for a solo node. */
+  get isClusterMember(): boolean {
+    return this.cluster?.state.solo === false;
+  }
+
   /** The node ID of this replica's master, in cluster mode. */
   get masterId(): NodeId | undefined {
     return this.cluster?.state.myself.masterId ?? undefined;

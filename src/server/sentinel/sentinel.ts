@@ -104,7 +104,7 @@ export class Sentinel implements SentinelApi {
     for (const text of passwordWarnings(this.state)) log.warn(text);
     if ([...this.state.masters.values()].every(({ settings }) => settings.password === "")) return;
     log.notice(
-      "This sentinel sends auth-pass to every replica that a master of Redis or Valkey lists: there, allow REPLCONF and PSYNC only to trusted users.",
+      "On a master of Redis or Valkey, this sentinel needs CLIENT LIST to verify the replicas that receive auth-pass. Without it, allow REPLCONF and PSYNC only to trusted users.",
     );
     if (!users.requiresAuthentication && !users.default.isRestricted)
       log.notice("Any client of this sentinel can reconfigure it and obtain auth-pass: set requirepass.");

@@ -90,3 +90,28 @@ test("a sentinel logs in to a replica with the master's users, but not to an add
   await untilWatching(sentinel, 0, 1);
   expect(trap.text).toBe("");
 });
+
+test("a sentinel accepts the replicas of a Redis master only if they log in as its user, or if it cannot check", async () => {
+  const { master, trap, lines } = await startMaster();
+  const admin = await master.connect();
+  await admin.ok("ACL", "SETUSER", "copier", "on", ">own", "+psync", "+replconf");
+  await admin.ok("ACL", "SETUSER", "narrow", "on", ">master-secret", "&*", "+@all", "-client|list");
+  const announce = async (port: number, login?: { username: string; password: string }): Promise<void> => {
+    const client = await master.connect(login);
+    await client.ok("REPLCONF", "listening-port", port);
+    client.write("PSYNC ? -1\r\n");
+  };
+  const own = await recorder(scope);
+  await announce(own.port);
+  await (
+    await startSentinel(scope, "slotmesh", lines)
+  ).child.waitForOutput(`+slave slave 127.0.0.1:${own.port}`);
+
+  await announce(trap.port, { username: "copier", password: "own" });
+  await eventually(async () => String(await admin.must("INFO")).includes(`port=${trap.port}`));
+  await (await startSentinel(scope, "slotmesh", lines)).child.waitForOutput("Ignoring the replica");
+  expect(trap.text).toBe("");
+
+  const narrow = await startSentinel(scope, "slotmesh", [...lines, `sentinel auth-user ${MASTER} narrow`]);
+  await narrow.child.waitForOutput(`+slave slave 127.0.0.1:${own.port}`);
+});

@@ -2,14 +2,15 @@
 import { expect } from "bun:test";
 import type { Simulation } from "../../io/simulation.ts";
 import { type Connection, PORT } from "../connection.ts";
-import type { Server } from "../server.ts";
+import type { Directives, Server } from "../server.ts";
 import { scenario, startStandalone } from "../steps.ts";
 
 const REPLICATION = ["+psync", "+replconf", "+ping"];
 const FALSE_PORT = 7777;
 
-async function startWithUsers(sim: Simulation, number: number): Promise<Server> {
+async function startWithUsers(sim: Simulation, number: number, directives?: Directives): Promise<Server> {
   const server = await startStandalone(sim, number, {
+    ...directives,
     masteruser: "replica",
     masterauth: "replica-password",
   });
@@ -26,6 +27,7 @@ async function logIn(server: Server, user: string, password = `${user}-password`
 }
 
 async function announceFalseReplica(sim: Simulation, master: Server, user: string): Promise<void> {
+  await master.must("CONFIG", "SET", "repl-diskless-sync-delay", 60); // the client cannot read a snapshot
   const client = await logIn(master, user);
   await client.must("REPLCONF", "listening-port", FALSE_PORT, "capa", "slotmesh-proofs=0");
   void client.call("PSYNC", "?", -1).catch(() => {});
@@ -57,6 +59,14 @@ scenario(
     expect(await isVerified(sentinel, FALSE_PORT)).toBe(false);
   },
 );
+
+scenario("a solo node marks such a replica too", async (sim) => {
+  const master = await startWithUsers(sim, 1, { "cluster-enabled": "yes" });
+  await announceFalseReplica(sim, master, "replica");
+  const sentinel = await logIn(master, "sentinel");
+  expect(await isVerified(sentinel, FALSE_PORT)).toBe(false);
+  expect(await sentinel.must("INFO", "replication")).toContain("verifies_replicas:1");
+});
 
 scenario("FAILOVER does not choose a client that lacks masterauth", async (sim) => {
   const master = await startWithUsers(sim, 1);
