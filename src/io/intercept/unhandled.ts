@@ -5,18 +5,12 @@ import { Buffer } from "node:buffer";
 import type { Socket } from "node:net";
 import { threadState } from "../thread-state.ts";
 import { defineValue } from "./patch.ts";
+import { examineOutput, MAX_LINE_BYTES } from "./redis-output.ts";
 import { RefusedConnection } from "./refused-connection.ts";
 import { ownListeners, table, type UnhandledAction } from "./routes.ts";
 
 /** The `host` is a result of `canonicalHost`. */
 export type Destination = { readonly host: string; readonly port: number } | { readonly path: string };
-
-/** Inline commands such as GET and PING exist in other protocols too, so the line after them decides. */
-const PREAMBLE = /^(((PING|AUTH|HELLO|SELECT|CLIENT|INFO|MULTI)( [^\r\n]*)?)?\r?\n)+/i;
-/** A RESP array, or an inline command that destroys data. Memcached's `set` has three numbers after the key. */
-const REQUEST = /^(\*\d+\r\n|(FLUSHALL|FLUSHDB|DEL|UNLINK)\s|SET (?!\S+( -?\d+){3}))/i;
-const INCOMPLETE_REQUEST = /^(\*\d{0,10}\r?|[a-z]{0,8})$/i;
-const EXAMINED_BYTES = 512;
 
 const printed = threadState("interception-warnings", () => new Set<string>());
 
@@ -75,21 +69,21 @@ export class OutputWatch {
   /** Must be called before each write. Returns the error with which the write must fail, if any. */
   check(chunk: unknown, offset = 0): Error | undefined {
     if (this.#start === undefined) return this.#refusal;
-    const start = (this.#start + startOf(chunk, offset)).replace(PREAMBLE, "");
-    this.#start = INCOMPLETE_REQUEST.test(start) ? start : undefined;
-    if (REQUEST.test(start)) this.#refusal = reportRequest(this.to);
+    const result = examineOutput(this.#start + startOf(chunk, offset));
+    this.#start = typeof result === "string" ? result : undefined;
+    if (result === true) this.#refusal = reportRequest(this.to);
     return this.#refusal;
   }
 }
 
 function startOf(chunk: unknown, offset: number): string {
-  if (typeof chunk === "string") return chunk.slice(offset, offset + EXAMINED_BYTES);
+  if (typeof chunk === "string") return chunk.slice(offset, offset + MAX_LINE_BYTES);
   const view = chunk instanceof ArrayBuffer ? new Uint8Array(chunk) : chunk;
   if (!ArrayBuffer.isView(view)) return "";
   return Buffer.from(view.buffer, view.byteOffset, view.byteLength).toString(
     "latin1",
     offset,
-    offset + EXAMINED_BYTES,
+    offset + MAX_LINE_BYTES,
   );
 }
 

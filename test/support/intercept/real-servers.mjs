@@ -62,6 +62,7 @@ const REQUESTS = [
   overUpgrade,
   () => overSocket(connect(port, host), "\r\n", "flush", "all\r\n"),
   () => overSocket(connect(port, host), "SELECT 0\r\nDEL key\r\n"),
+  () => overSocket(connect(port, host), "GET key\r\nHDEL key field\r\n"),
   ...CLIENTS.map((send) => () => send(port, "FLUSHALL")),
   ...(globalThis.Bun ? [overBunTls] : []),
   ...(globalThis.Deno ? DENO_REQUESTS : []),
