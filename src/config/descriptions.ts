@@ -247,7 +247,7 @@ export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
   "cluster-fast-fail":
     "fail over without waiting for the node timeout when a master's port refuses connections",
   "cluster-bus-port-protected-mode":
-    "if clients must log in, accept only bus peers that prove a password, the bus secret or a certificate",
+    "if clients must log in or be local, accept only bus peers that prove a password, the bus secret or a certificate",
   "cluster-bus-secret":
     "shared secret that authenticates cluster bus connections; give two values to rotate it",
   "auto-failover-on-shutdown": "fail over to a replica before a master shuts down",

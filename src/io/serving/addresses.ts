@@ -11,7 +11,13 @@ export function hostOfListener(address: string): string {
 }
 
 /** Returns true if the peer is on this machine. */
-export function isLocal({ path, remoteAddress }: Pick<Connection, "path" | "remoteAddress">): boolean {
+export function isLocal({
+  path,
+  remoteAddress,
+}: {
+  readonly path?: string | undefined;
+  readonly remoteAddress: string;
+}): boolean {
   return path !== undefined || remoteAddress.startsWith("127.") || remoteAddress === "::1";
 }
 

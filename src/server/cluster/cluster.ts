@@ -25,6 +25,7 @@ import { PathLock } from "../../io/files/path-lock.ts";
 import { lockFile, type FileLock } from "../../io/lock.ts";
 import { findMemoryHost, LOOPBACK } from "../../io/intercept/routes.ts";
 import { machineAddresses } from "../../io/process.ts";
+import { isLocal } from "../../io/serving/addresses.ts";
 import { reasonOf } from "../../io/reason.ts";
 import { hmac, isSameSecret } from "../../io/hash.ts";
 import { randomBytes, randomFraction } from "../../io/random.ts";
@@ -147,7 +148,7 @@ export class Cluster implements ClusterApi, NeededFiles {
     const transport = new SignedTransport(
       busSockets(async (...target) => output.attach(await parts.tls.connect("tls-cluster", ...target))),
       signer,
-      () => busCredentialsOf(config, parts.acl.users),
+      (inbound) => busCredentialsOf(config, parts.acl.users, inbound !== undefined && !isLocal(inbound)),
     );
     this.bus = new ClusterBus(this.#machine, transport, {
       save: (when) =>
@@ -522,7 +523,7 @@ function withoutForeignIp(saved: NodesConf): NodesConf {
  */
 function movedTo(ip: string, saved: NodesConf): NodesConf {
   const previous = saved.nodes.find(({ flags }) => (flags & FLAG_MYSELF) !== 0)?.ip;
-  const isLocal = (each: string): boolean => each === LOOPBACK || (each === previous && each !== "");
-  const nodes = saved.nodes.map((node) => (isLocal(node.ip) ? { ...node, ip } : node));
+  const isOwnHost = (each: string): boolean => each === LOOPBACK || (each === previous && each !== "");
+  const nodes = saved.nodes.map((node) => (isOwnHost(node.ip) ? { ...node, ip } : node));
   return { ...saved, nodes };
 }

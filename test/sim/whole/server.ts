@@ -43,8 +43,10 @@ export class Server {
     private readonly number: number,
     /** The configuration for the next start. */
     public directives: Directives = {},
+    /** The other parts of the address. With the default, all machines count as local clients. */
+    network = "127.0.1",
   ) {
-    this.host = `127.0.1.${number}`;
+    this.host = `${network}.${number}`;
     this.name = nameOf(this.host);
     this.volume = sim.disk.volume(rootOf(this.host));
     this.volume.fsyncMs = FSYNC_MS;

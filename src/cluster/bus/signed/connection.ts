@@ -63,7 +63,7 @@ const SCHEMES = {
   password: {
     mark: PASSWORD_MARK,
     proofCount: 8,
-    unsigned: `this node requires a login, and the peer proves no password. ${PASSWORD_ADVICE}`,
+    unsigned: `this node requires a login or is in protected mode, and the peer proves no password. ${PASSWORD_ADVICE}`,
     wrongProof: `the peer does not know the password of an administrator of this node. ${PASSWORD_ADVICE}`,
     closed: `the peer closed the connection during authentication. ${PASSWORD_ADVICE}`,
   },

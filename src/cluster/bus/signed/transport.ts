@@ -11,7 +11,7 @@ export class SignedTransport implements Transport {
   constructor(
     private readonly inner: Transport,
     private readonly signer: Signer,
-    private readonly credentials: () => BusCredentials | undefined,
+    private readonly credentials: (inbound?: BusConnection) => BusCredentials | undefined,
   ) {}
 
   nowMs(): number {
@@ -51,7 +51,7 @@ export class SignedTransport implements Transport {
     connection: BusConnection,
     accept: (connection: BusConnection) => BusConnectionUser,
   ): BusConnectionUser {
-    const credentials = this.credentials();
+    const credentials = this.credentials(connection);
     if (credentials === undefined) return accept(connection);
     const signed = new SignedConnection(connection, false, credentials, this.signer);
     signed.handler = accept(signed);

@@ -15,9 +15,14 @@ interface Peer {
 }
 
 /** Starts a node, and a connection that stays logged in whatever happens to the passwords. */
-async function startPeer(sim: Simulation, number: number, directives: Directives = {}): Promise<Peer> {
+async function startPeer(
+  sim: Simulation,
+  number: number,
+  directives: Directives = {},
+  network?: string,
+): Promise<Peer> {
   const base = { "cluster-node-timeout": NODE_TIMEOUT_MS, save: "" };
-  const server = new Server(sim, number, { ...base, ...directives }).start();
+  const server = new Server(sim, number, { ...base, ...directives }, network).start();
   await sim.until("the node answers", async () => /PONG|NOAUTH/.test(String(await server.call("PING"))));
   const admin = server.connect();
   if (directives["requirepass"] !== undefined) await admin.must("AUTH", directives["requirepass"]);
@@ -139,4 +144,17 @@ scenario("protected mode off admits any peer until it is turned on, node by node
   expect(await linkCounts(sim, a, b, c)).toEqual([1, 2, 1]);
   await b.admin.must("CONFIG", "SET", PROTECTED_MODE, "yes");
   expect(await linkCounts(sim, a, b, c)).toEqual([1, 1, 0]);
+});
+
+scenario("protected mode refuses the bus peers of other machines, like their clients", async (sim) => {
+  const [server, other] = [await startPeer(sim, 1), await startPeer(sim, 2, {}, "10.0.0")];
+  await server.admin.must("CONFIG", "SET", "protected-mode", "yes");
+  await meet(other, server);
+  expect(await linkCounts(sim, server, other)).toEqual([0, 0]);
+  expect(await server.admin.must("SET", "key", "value")).toBe("OK");
+  expect(sim.lines.join()).toContain("is in protected mode");
+
+  await server.admin.must("CONFIG", "SET", "protected-mode", "no");
+  await meet(other, server);
+  expect(await linkCounts(sim, server, other)).toEqual([1, 1]);
 });
