@@ -46,11 +46,11 @@ export class SavedPosition {
 
   constructor(private readonly parts: SavedPositionParts) {}
 
-  /** Returns the position for an RDB file; undefined if there is no backlog. */
+  /** Returns the position for an RDB file; undefined if there is no backlog, or before a replica's first sync. */
   forRdb(): RdbPosition | undefined {
     const { backlog, role } = this.parts;
-    const { hasHistory, history, streamDatabase } = this.parts.state;
-    if (backlog.window === 0 || !hasHistory) return undefined;
+    const { awaitsFirstSync, hasHistory, history, streamDatabase } = this.parts.state;
+    if (backlog.window === 0 || !hasHistory || (role.isReplica && awaitsFirstSync)) return undefined;
     // A node that continues from the file does not know the selected database, so a master selects it again.
     if (!role.isReplica) backlog.forgetDatabase();
     return { database: role.isReplica ? streamDatabase : 0, replId: history.replId, offset: this.offset };

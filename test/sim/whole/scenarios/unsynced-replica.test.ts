@@ -10,6 +10,8 @@ import {
   cut,
   killAndRestart,
   scenario,
+  shutDown,
+  start,
   startCluster,
   startStandalone,
   untilCaughtUp,
@@ -50,6 +52,15 @@ scenario("a replica refuses data commands until its first sync, also after a res
   expect(await replica.call("GET", "k")).toBe("v");
   await killAndRestart(sim, replica);
   expect(await replica.call("GET", "k")).toBe("v");
+});
+
+scenario("a clean restart does not turn a replica that has never synced into a synced one", async (sim) => {
+  for (const [i, directives] of [AOF, { appendonly: "no", save: "3600 1" }].entries()) {
+    const replica = await startStandalone(sim, i + 1, { replicaof: "127.0.0.1 1", ...directives });
+    await shutDown(sim, replica);
+    await start(sim, replica);
+    expect(await replica.call("GET", "k")).toMatch(MASTERDOWN);
+  }
 });
 
 scenario("a server's own keys are not served as those of its new master", async (sim) => {
