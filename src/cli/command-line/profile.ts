@@ -39,10 +39,14 @@ export function profileOf(flags: Flags): Profile | undefined {
 export const isInProfile = (flags: Flags, word: string): boolean =>
   profileOf(flags)?.addresses.some((address) => addressText(address) === toUnicode(word)) === true;
 
-/** Throws an OperatorError unless the profile's password may go to the address. A profile without addresses allows all. */
-export function requireListed({ name, addresses }: Profile, address: Address): void {
+/**
+ * Throws an OperatorError unless the profile's password may go to the address. A profile without addresses allows all.
+ * With TLS, the other nodes of a listed host prove themselves by their certificate.
+ */
+export function requireListed({ name, addresses, isTls }: Profile, address: Address): void {
   const text = addressText(address);
-  if (addresses.length === 0 || addresses.map(addressText).includes(text)) return;
+  const isListed = (each: Address): boolean => each.host === address.host && (isTls || each.port === address.port);
+  if (addresses.length === 0 || addresses.some(isListed)) return;
   throw new OperatorError(
     `the profile ${name} does not list ${text}, so its password is not sent there. If that server belongs to the profile's ` +
       `deployment, add the line 'address ${text}'. Otherwise omit --profile, and unset SLOTMESH_PROFILE`,

@@ -183,7 +183,7 @@ export class Cluster implements ClusterApi, NeededFiles {
       wasRequired = isRequired;
     };
     acl.usersChanged.on(update);
-    for (const name of ["cluster-bus-port-protected-mode", "cluster-bus-secret", "tls-cluster"] as const)
+    for (const name of ["cluster-bus-port-protected-mode", "cluster-bus-secret"] as const)
       config.onChange(name, update);
     config.onChange("cluster-bus-secret", () => this.bus.renewLinks());
   }

@@ -51,7 +51,7 @@ test("redis-server nodes form a cluster too, with a warning for a single host", 
 });
 
 test("too few nodes, a repeated node and a node with keys are refused", async () => {
-  const server = await startSlotmesh(scope, FLAGS);
+  const server = await startSlotmesh(scope, { ...FLAGS, "cluster-solo": "yes" });
   expect((await create([server])).output).toContain("a master with 1 replica needs 2 nodes");
   expect((await create([server, server])).output).toContain("have the same node ID");
   await must(server, "SET", "key", "value");

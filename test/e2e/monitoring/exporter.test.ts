@@ -92,6 +92,7 @@ test.skipIf(!isInstalled)(
       maxclients: 77,
       maxmemory: "1gb",
       "replica-read-only": "no",
+      "replica-serve-stale-data": "yes",
     };
     const server = await startSlotmesh(scope, flags);
     await (

@@ -150,7 +150,7 @@ test("the maxmemory of a replica gives a warning, or a refusal if the replica ap
 
 test("the memory ceiling of a new master or replica is checked", async () => {
   const [a, small] = await Promise.all([
-    startNode("slotmesh"),
+    startNode("slotmesh", { "cluster-solo": "yes" }),
     startNode("slotmesh", { "memory-ceiling": "16mb" }),
   ]);
   await fill(a, 9000, 600, 10_000);

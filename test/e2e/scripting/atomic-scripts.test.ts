@@ -42,15 +42,6 @@ async function restart(server: Server, flags: Flags): Promise<Client> {
   return (await startSlotmesh(scope, flags, { dir: server.dir })).connect();
 }
 
-/** Lua code that publishes a message, so that a subscriber can detect when the script reaches this point. */
-const SIGNAL = "redis.call('publish', 'progress', 'here')";
-
-async function subscribe(server: Server): Promise<Client> {
-  const subscriber = await server.connect();
-  await subscriber.must("SUBSCRIBE", "progress");
-  return subscriber;
-}
-
 describe("the AOF", () => {
   test("contains no writes of a script that a crash interrupts", async () => {
     const [server] = await startWithKeys(DURABLE);

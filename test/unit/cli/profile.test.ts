@@ -76,7 +76,7 @@ test("the profile's password reaches no source, no other user and no connection 
 
 test.each<[string, () => unknown]>([
   ["an address", () => readEntries(flagsOf("status"), "c:1")],
-  ["another port of a listed host", () => readEntries(flagsOf("status"), "a:7001")],
+  ["another port of a listed host, without TLS,", () => readEntries(flagsOf("status", "", profileWith("address a:7000\npass secret")), "a:7001")],
   ["--host", () => readEntries(flagsOf("status", "--host c"))],
   ["--port", () => readEntries(flagsOf("status", "--port 1"))],
   ["the target of a copy", () => readServer(flagsOf("import"), "rediss://c:1")],
@@ -84,6 +84,10 @@ test.each<[string, () => unknown]>([
 ])("the profile's password does not go to %s that it does not list", (_, read) =>
   expect(read).toThrow("does not list"),
 );
+
+test("a profile with TLS applies to every port of a listed host", () => {
+  expect(readEntries(flagsOf("status"), "a:7001").map(summaryOf)).toContain("a:7001 admin secret tls");
+});
 
 test("a profile without addresses applies to any", () => {
   expect(summaryOf(readServer(flagsOf("import", "", profileWith("pass secret")), "c:1"))).toBe("c:1 secret");

@@ -37,6 +37,11 @@ const BATCH_ENTRIES = 100;
 const READ_ENTRIES = 3000;
 /** No key expires during a run. */
 const TTL_SECONDS = 30 * 86_400;
+/**
+ * A value starts with its key. SETRANGE makes it large without much traffic. The two run in one script, because LRU can
+ * evict any key of the current second between two requests.
+ */
+const WRITE = `redis.call('SET', KEYS[1], KEYS[1], 'EX', ${TTL_SECONDS}) redis.call('SETRANGE', KEYS[1], ${PADDING_BYTES}, '.')`;
 const IDLE_KEYS = Array.from({ length: 50 }, (_, i) => `idle:${i}`);
 
 /** The cache's client. By itself, it expects a server that evicts nothing. */
@@ -71,12 +76,11 @@ class CacheTraffic implements Workload<Interval> {
     await Promise.all(Array.from({ length: BATCH_ENTRIES }, () => this.#write()));
   }
 
-  /** A value starts with its key. SETRANGE makes it large without much traffic. */
   async #write(): Promise<boolean> {
     const key = `${PREFIX}${this.#nextEntry++}`;
-    if ((await this.#client.send("SET", key, key, "EX", TTL_SECONDS)).kind !== "acknowledged") return false;
-    this.keys.push(key);
-    return (await this.#client.send("SETRANGE", key, PADDING_BYTES, ".")).kind === "acknowledged";
+    const isWritten = (await this.#client.send("EVAL", WRITE, 1, key)).kind === "acknowledged";
+    if (isWritten) this.keys.push(key);
+    return isWritten;
   }
 
   async #read(): Promise<boolean> {
@@ -161,7 +165,7 @@ class CacheWorkload implements Workload {
 
 export const cache: WorkloadKind = {
   name: "cache",
-  rules: `~${PREFIX}* +set +setrange +getrange`,
+  rules: `~${PREFIX}* +eval +set +setrange +getrange`,
   minimums: { hits: 100, misses: 10, "evictions beside the pinned database": 50 },
   async start(context) {
     const workload = new CacheWorkload(context);

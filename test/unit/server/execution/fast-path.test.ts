@@ -181,7 +181,8 @@ test("the master's stream takes the fast path, and gets no reply", () => {
     const failures: string[] = [];
     const connection = unconnected();
     const send = spyOn(connection, "send");
-    const listener = { failed: (text: string) => failures.push(text), stopped: () => {} };
+    const failed = (text: string) => failures.push(text);
+    const listener = { failed, mayHaveOtherData: () => true, stopped: () => {} };
     const client = createStreamClient(node.clients, connection, listener);
     const logged = logOf(node);
     const writes = requests.filter(([name]) => !/GET|EXISTS/.test(String(name)));
