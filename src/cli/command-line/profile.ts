@@ -45,7 +45,8 @@ export const isInProfile = (flags: Flags, word: string): boolean =>
  */
 export function requireListed({ name, addresses, isTls }: Profile, address: Address): void {
   const text = addressText(address);
-  const isListed = (each: Address): boolean => each.host === address.host && (isTls || each.port === address.port);
+  const isListed = (each: Address): boolean =>
+    each.host === address.host && (isTls || each.port === address.port);
   if (addresses.length === 0 || addresses.some(isListed)) return;
   throw new OperatorError(
     `the profile ${name} does not list ${text}, so its password is not sent there. If that server belongs to the profile's ` +

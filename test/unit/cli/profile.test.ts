@@ -76,7 +76,10 @@ test("the profile's password reaches no source, no other user and no connection 
 
 test.each<[string, () => unknown]>([
   ["an address", () => readEntries(flagsOf("status"), "c:1")],
-  ["another port of a listed host, without TLS,", () => readEntries(flagsOf("status", "", profileWith("address a:7000\npass secret")), "a:7001")],
+  [
+    "another port of a listed host, without TLS,",
+    () => readEntries(flagsOf("status", "", profileWith("address a:7000\npass secret")), "a:7001"),
+  ],
   ["--host", () => readEntries(flagsOf("status", "--host c"))],
   ["--port", () => readEntries(flagsOf("status", "--port 1"))],
   ["the target of a copy", () => readServer(flagsOf("import"), "rediss://c:1")],
