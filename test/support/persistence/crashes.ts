@@ -6,9 +6,10 @@
 //
 // Directory changes (create, rename, delete) are assumed to reach the disk in order, as on a journaling file
 // system, where any sync persists all earlier directory changes.
-import { mock } from "bun:test";
+import { mock, spyOn } from "bun:test";
 import * as live from "node:fs";
 import { join } from "node:path";
+import { WaitableSync } from "../../../src/io/append-file/limited-sync.ts";
 import type { Scope } from "../cleanup.ts";
 import { tempDir } from "../temp.ts";
 
@@ -39,6 +40,8 @@ export async function withCrashes(
   const states = new States(scope, directory, onCrash);
   const watched = watchedCalls(states);
   await mock.module("node:fs", () => ({ ...watched, default: watched }));
+  // The kernel's asynchronous fsync would bypass node:fs.
+  using _ = spyOn(WaitableSync.prototype, "begin").mockReturnValue(false);
   try {
     await run();
   } finally {

@@ -19,8 +19,6 @@ export type SyncPolicy = "always" | "everysec" | "no";
 
 const SYNC_EVERY_MS = 1000;
 const ERROR_LOG_INTERVAL_MS = 30_000;
-/** How long an fsync may block the event loop, where the runtime can limit the wait. */
-const MAX_BLOCKING_SYNC_MS = 2;
 /** Above this size of buffered replies and log, the event loop blocks until the disk has caught up. */
 const MAX_PENDING_BYTES = 67_108_864;
 
@@ -30,6 +28,8 @@ export interface AofWriterHost {
   /** Monotonic. */
   nowMs(): number;
   readonly replyBarrier: ReplyBarrier;
+  /** Cluster peers expect heartbeats. */
+  readonly hasPeers: boolean;
   /** A save or rewrite is running, so an fsync may be slow even on a fast disk. */
   readonly isSaving: boolean;
   /** `isSaving` and `no-appendfsync-on-rewrite`. */
@@ -304,14 +304,14 @@ export class AofWriter {
     });
   }
 
-  /** @param blocks true to wait on the event loop, unless the fsync is slow */
-  #sync(file: AppendFile, done: (problem: DiskError | undefined) => void, blocks = false): void {
+  /** @param maxWaitMs how long the event loop may wait for the fsync */
+  #sync(file: AppendFile, done: (problem: DiskError | undefined) => void, maxWaitMs = 0): void {
     this.host.onSyncStart();
     const ended = (problem: DiskError | undefined): void => {
       done(problem);
       if (problem === undefined) this.host.synced();
     };
-    if (blocks) file.syncWithin(MAX_BLOCKING_SYNC_MS, ended);
+    if (maxWaitMs > 0) file.syncWithin(maxWaitMs, ended);
     else file.sync(ended);
   }
 
@@ -374,16 +374,10 @@ export class AofWriter {
     const { end } = this.stream;
     this.#replies.seal(end);
     this.#isCommitting = true;
-    const blocks = this.#group.isFastDisk && !this.host.isSaving && !this.#hasServedReaders;
+    const maxWaitMs = this.#group.chooseWaitMs(this.#replies.lastPassed, this.host);
     this.#replies.lastPassed = undefined;
-    this.#sync(file, (problem) => this.#onCommitted(problem, end, beganAtMs), blocks);
+    this.#sync(file, (problem) => this.#onCommitted(problem, end, beganAtMs), maxWaitMs);
     return true;
-  }
-
-  /** True if a client that does not wait for this fsync was answered since the last one. Blocking would delay its next read. */
-  get #hasServedReaders(): boolean {
-    const { lastPassed } = this.#replies;
-    return lastPassed !== undefined && !lastPassed.barrierBytes;
   }
 
   #onCommitted(problem: DiskError | undefined, syncedTo: number, beganAtMs: number): void {

@@ -94,6 +94,7 @@ export class NodeAof implements AppendOnly, NeededFiles {
     const { conditions, config, log, status } = parts;
     const { memory } = parts.snapshotFile.keyspace;
     const isSaving = (): boolean => this.isRewriting || this.rewriter.rdbSaves.isSaving;
+    const hasPeers = (): boolean => this.#hasPeers;
     this.stream = new AofStream(() => memory.nowMs);
     this.stream.currentPosition = () => this.currentPosition();
     this.stream.currentAckState = () => this.currentAckState();
@@ -105,6 +106,9 @@ export class NodeAof implements AppendOnly, NeededFiles {
       changes: parts.changes,
       nowMs: monotonicMs,
       replyBarrier: parts.replyBarrier,
+      get hasPeers() {
+        return hasPeers();
+      },
       get isSaving() {
         return isSaving();
       },

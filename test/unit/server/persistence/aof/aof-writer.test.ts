@@ -1,7 +1,7 @@
 // Tests AofWriter with a fake disk and a virtual clock: when the writer writes and fsyncs under each
 // appendfsync policy, when replies are sent, and how disk errors are handled. A title prefix such as
 // "always:" names the policy.
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { AppendFile } from "../../../../../src/io/append-file/append-file.ts";
 import { soon } from "../../../../../src/io/clock.ts";
 import { DiskError } from "../../../../../src/io/disk.ts";
@@ -96,6 +96,7 @@ class Client implements Outlet {
 
 class FakeHost implements AofWriterHost {
   ms = 1000;
+  hasPeers = true;
   isSaving = false;
   skipsSync = false;
   readonly mutations = new MutationLog();
@@ -263,6 +264,30 @@ test("always: fsync runs in the background while another client reads, even on a
   expect(await blocksAfterReadOf(reader)).toBe(false);
   expect(await blocksAfterReadOf(writer)).toBe(true);
 });
+
+test.each([
+  [false, [2, Infinity, 2]],
+  [true, [2, 2, 2]],
+])(
+  "always: the wait for an fsync has no limit only after many writes without a read (peers: %p)",
+  async (hasPeers, expected) => {
+    const [host, client] = [new FakeHost("always"), new Client()];
+    host.hasPeers = hasPeers;
+    const syncWithin = spyOn(host.file, "syncWithin");
+    const limitAfter = async (writes: number) => {
+      for (let i = 0; i < writes; i++) {
+        host.set("key");
+        host.answer(client, "+");
+        await nextIteration();
+        if (host.file.isSyncing) host.file.synced();
+      }
+      return syncWithin.mock.lastCall![0];
+    };
+    const limits = [await limitAfter(99), await limitAfter(1)];
+    host.replyBarrier.read(host.output, 1000, () => host.answer(client, "read"));
+    expect([...limits, await limitAfter(1)]).toEqual(expected);
+  },
+);
 
 test("always: if a fast disk stalls, the event loop continues and client replies stay buffered", async () => {
   const host = new FakeHost("always");
