@@ -212,7 +212,7 @@ export const CASES: Readonly<Record<string, Case>> = {
   eviction: { run: eviction, seconds: 120, topic: "hit rate under eviction", needs: ["redis-server"] },
   durability: {
     run: durability,
-    seconds: 150,
+    seconds: 180,
     topic: "writes and reads with appendfsync always",
     needs: ["redis-server", "redis-benchmark"],
   },

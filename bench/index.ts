@@ -15,7 +15,7 @@ bun bench wire memory           the named benchmarks
 bun bench wire --rounds 5       interleaved rounds; default: 3, and 5 for mix, peers and node
 bun bench commands --only xadd  only rows whose name contains the text (peers, node, memory, commands,
                                 bits, fields, elements, drops, scripts, copy, json, search, loading, replay, mix, apps,
-                                proxy, survey, bucket, series, vectors)
+                                proxy, survey, bucket, series, vectors, durability)
 bun bench peers --keys 10000000 the size of the data sets (peers, node, memory, wire, copy, search, loading,
                                 replay, mix); vectors uses a tenth of it;
                                 default: 1000000

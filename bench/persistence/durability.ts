@@ -32,6 +32,7 @@ const LOADS: readonly Load[] = [
   { ...WRITES, name: "SET, 50 clients", clients: 50, pipeline: 1, requests: 80_000 },
   { ...WRITES, name: "SET, 50 clients, pipeline 16", clients: 50, pipeline: 16, requests: 640_000 },
   { ...READS, name: "GET, 20 clients, beside 2 writers", clients: 20, pipeline: 1, requests: 160_000 },
+  { ...READS, name: "GET, 20 clients, no writers", clients: 20, pipeline: 1, requests: 160_000, writers: 0 },
 ];
 
 function startServer(scope: Scope, product: Product, { peerPolicy }: Load): Promise<Server> {
@@ -81,7 +82,7 @@ export async function run(options: Options): Promise<Findings> {
   const products = installedProducts();
   const figures: Record<string, number> = {};
   const rows: string[][] = [];
-  for (const load of LOADS) {
+  for (const load of LOADS.filter(({ name }) => name.toLowerCase().includes(options.only.toLowerCase()))) {
     const [ours, ...peers] = await measureLoad(products, load, options);
     const ratio = Math.min(...peers.map((rates) => pairedRatio(ours!, rates)));
     figures[`${load.name}: ratio`] = ratio;
@@ -98,5 +99,5 @@ export async function run(options: Options): Promise<Findings> {
     columns: ["load", "peers' policy", ...products.map(({ name }) => name), "slotmesh / best peer"],
     rows,
   };
-  return { tables: [table], figures };
+  return { tables: rows.length > 0 ? [table] : [], figures };
 }
