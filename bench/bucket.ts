@@ -13,7 +13,7 @@ import type { BenchedServer } from "./peers/rounds.ts";
 import { CPU, THROUGHPUT } from "./peers/tables.ts";
 import { type Findings, inTurns, median, mergeFindings, type Options, pairedRatio, times } from "./report.ts";
 
-const AOF = { "cluster-enabled": "no", appendonly: "yes" };
+const AOF = { "cluster-enabled": "no", appendonly: "yes", appendfsync: "everysec" };
 const LOAD_TIMEOUT_MS = 300_000;
 const LAG_SAMPLE_MS = 20;
 const RESTORED_VALUE_BYTES = 1000;

@@ -75,7 +75,16 @@ async function measureRow(
   const script = `local ids = {} for i = tonumber(ARGV[1]), tonumber(ARGV[2]) do ${row.fill} end`;
   for (let i = 0; i < elements; i += PER_SCRIPT)
     await client.must("EVAL", script, 1, KEY, i + 1, i + PER_SCRIPT);
-  await client.must("CONFIG", "SET", "auto-aof-rewrite-percentage", 0, "appendonly", "yes");
+  await client.must(
+    "CONFIG",
+    "SET",
+    "auto-aof-rewrite-percentage",
+    0,
+    "appendfsync",
+    "everysec",
+    "appendonly",
+    "yes",
+  );
   while (/aof_rewrite_(in_progress|scheduled):1/.test(String(await client.must("INFO", "persistence"))))
     await Bun.sleep(50);
   let durationMs = 0;

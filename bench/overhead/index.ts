@@ -11,7 +11,12 @@ import { type Findings, median, type Options } from "../report.ts";
 import { fillCache, runMixedLoad } from "./mixed-load.ts";
 
 const MIB = 2 ** 20;
-const startShard = clusterShard({ maxmemory: "48mb", "maxmemory-policy": "allkeys-lru", appendonly: "yes" });
+const startShard = clusterShard({
+  maxmemory: "48mb",
+  "maxmemory-policy": "allkeys-lru",
+  appendonly: "yes",
+  appendfsync: "everysec",
+});
 /** Operations per round. A round takes a few seconds and writes enough for an AOF rewrite. */
 const OPERATIONS = { default: 200_000, quick: 5000 };
 const REST_MS = 2000;
