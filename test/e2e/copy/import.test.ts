@@ -49,7 +49,11 @@ function afterCopy(action: () => void): RecordingUi {
 
 /** Blocks this process, and so the import, until the server has replied. */
 function runNow({ port }: TestDeployment, ...request: string[]): void {
-  expect(Bun.spawnSync(["redis-cli", "-e", "-p", String(port), ...request]).exitCode).toBe(0);
+  const run = (...words: string[]) => Bun.spawnSync(["redis-cli", "-e", "-p", String(port), ...words]);
+  // Redis refuses SAVE until its cron has noticed that the child of the import's PSYNC has exited.
+  while (request[0] === "SAVE" && run("INFO", "persistence").stdout.includes("rdb_bgsave_in_progress:1"));
+  const { exitCode, stderr } = run(...request);
+  expect(exitCode, stderr.toString()).toBe(0);
 }
 
 describe("a user denied PSYNC, SYNC, MIGRATE and CONFIG", () => {
