@@ -1,6 +1,6 @@
-// The append-only file (AOF): a base with a snapshot of the dataset, and increments with all later changes. A
-// crash loses a second of writes, or no acknowledged write with `appendfsync always`. This file turns the
-// AOF on and off: off -> waiting for the first base -> on.
+// The append-only file (AOF): a base with a snapshot of the dataset, and increments with all later changes.
+// aof-writer.ts describes what each fsync policy guarantees. This file turns the AOF on and off:
+// off -> waiting for the first base -> on.
 import { RDB_VERSION } from "../../../../assembly/rdb/format.ts";
 import type { AppendOnly } from "../../../commands/administration.ts";
 import type { Config } from "../../../config/config.ts";
