@@ -17,7 +17,6 @@ import { stagingDatabase } from "../../rdb/staging-databases.ts";
 import { RdbError, SkippableDataError } from "../../rdb/errors.ts";
 import { RdbReader } from "../../rdb/reader.ts";
 import { ACK_STATE_FIELD, STAGING_STREAM_FIELD, NEWER_THAN, type RdbOrigin } from "../../rdb/writer.ts";
-import { REDIS_VERSIONS } from "../../resp/compatibility.ts";
 import type { Config } from "../../config/config.ts";
 import { cannotLoad, describeDataError, isDataError } from "./load-errors.ts";
 import { type DataLoad, type Loaded, type LoadProgress, secondsSince, SteppedLoad } from "./stepped-load.ts";
@@ -172,8 +171,6 @@ interface RdbHeader {
   readonly createdSeconds: number;
   /** The fingerprint of the AOF that this file supersedes. */
   readonly newerThan: string | undefined;
-  /** True if the file's `redis-ver` shows that slotmesh has not written it. */
-  readonly isForeign: boolean;
 }
 
 export function readRdbHeader(path: string): RdbHeader {
@@ -203,6 +200,5 @@ export function readRdbHeader(path: string): RdbHeader {
   return {
     createdSeconds: Number(fields.get("ctime")),
     newerThan: fields.get(NEWER_THAN),
-    isForeign: fields.get("redis-ver") !== REDIS_VERSIONS["7.0"],
   };
 }

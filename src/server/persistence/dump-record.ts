@@ -71,7 +71,7 @@ export class DumpRecord {
     const path = this.#dumpPath;
     const last = partsOf(files.manifest).at(-1);
     if (last === undefined || this.#name === "" || !exists(path)) return false;
-    const { createdSeconds, isForeign, newerThan } = readRdbHeader(path);
+    const { createdSeconds, newerThan } = readRdbHeader(path);
     if (newerThan !== undefined && newerThan === files.fingerprint) return true;
     if (!this.parts.dataDirectory.isDurable) return false;
     const basePath = files.manifest.base && files.pathOf(files.manifest.base);
@@ -83,11 +83,11 @@ export class DumpRecord {
       // Redis does not mark a file that it saves without its AOF.
       if (!isAofImplied) return false;
       if (createdSeconds * 1000 > changedAtMs(files.pathOf(last))) return true;
-      // Redis starts no save during a rewrite, so only a copy gives the base a later time than such a save.
-      const isCopied = secondsAfterBase > 0 && changedAtMs(basePath!) > (createdSeconds + 2) * 1000;
-      if (!isForeign || !isCopied) return false;
+      // A base that has changed since the save is newer than the dump, unless a copy has changed its time.
+      const isBaseOlder = basePath === undefined || changedAtMs(basePath) < createdSeconds * 1000;
+      if (isBaseOlder || secondsAfterBase <= 0 || Number.isNaN(createdSeconds)) return false;
       throw new StartError(
-        `${path} may be newer than the AOF in ${files.directory}, because a copy has changed the times of the files. Set appendonly yes if their server had the AOF on, or else appendonly no`,
+        `${path} may be newer than the AOF in ${files.directory}, because a copy may have changed the times of the files. Set appendonly yes if their server had the AOF on, or else appendonly no`,
       );
     } else {
       // A copy of the directory has another fingerprint, so only a later base proves that the AOF was on again.

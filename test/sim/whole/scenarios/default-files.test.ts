@@ -2,7 +2,6 @@
 import { expect } from "bun:test";
 import { remove } from "../../../../src/io/disk.ts";
 import { StartError } from "../../../../src/io/serving/start-error.ts";
-import { REDIS_VERSIONS } from "../../../../src/resp/compatibility.ts";
 import { rootOf, type Simulation } from "../../io/simulation.ts";
 import { type Directives, Server } from "../server.ts";
 import { killAndRestart, scenario, shutDown, start, untilInfo } from "../steps.ts";
@@ -209,29 +208,29 @@ scenario("a copied directory loads a later dump whose mark matches the AOF's siz
   expect(await restartAndGet(sim, server)).toBe("new");
 });
 
-scenario(
-  "a copy of a Redis directory needs a directive if its dump may be newer than its AOF",
-  async (sim) => {
-    for (const [number, version] of [REDIS_VERSIONS["7.0"], "7.2.11"].entries()) {
-      const server = await startWithKey(sim, { rdbchecksum: "no" }, number + 1);
-      await sim.sleep(2000);
-      await server.must("SAVE");
-      await server.must("SET", "key", "new");
-      server.kill();
-      server.remove(RECORD);
-      const dump = Buffer.from(server.volume.read("dump.rdb")!);
-      dump.write(version, dump.indexOf(REDIS_VERSIONS["7.0"]));
-      server.volume.write("dump.rdb", dump);
-      await sim.sleep(3000);
-      await server.copyDirectory();
-      if (number > 0) {
-        await server.expectRefusal(/appendonly yes.*appendonly no/);
-        server.configure({ appendonly: "yes" });
-      }
-      expect(await restartAndGet(sim, server)).toBe("new");
-    }
-  },
-);
+// Redis 7.0.15 writes the same header as slotmesh, so the files do not show which product has saved the dump.
+for (const preamble of ["yes", "no"])
+  for (const delayMs of [0, 3000])
+    scenario(
+      `a copy ${delayMs} ms after a save needs a directive without the record, preamble ${preamble}`,
+      async (sim) => {
+        const choices = { yes: "new", no: "saved" };
+        for (const [number, [appendonly, expected]] of Object.entries(choices).entries()) {
+          const server = await startWithKey(sim, { "aof-use-rdb-preamble": preamble }, number + 1);
+          await sim.sleep(2000);
+          await server.must("SET", "key", "saved");
+          await server.must("SAVE");
+          await server.must("SET", "key", "new");
+          server.kill();
+          server.remove(RECORD);
+          await sim.sleep(delayMs);
+          await server.copyDirectory();
+          await server.expectRefusal(/appendonly yes.*appendonly no/);
+          server.configure({ appendonly });
+          expect(await restartAndGet(sim, server)).toBe(expected);
+        }
+      },
+    );
 
 for (const directives of [{ appendonly: "no" }, { save: "" }] as Directives[])
   scenario(`${JSON.stringify(directives)} starts only if the dump has all writes of the AOF`, async (sim) => {
