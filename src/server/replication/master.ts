@@ -100,7 +100,9 @@ export class ReplicationMaster {
   }
 
   get streamRdbVersion(): number {
-    return Math.min(RDB_VERSION_NEWEST, ...this.replicas.map(streamVersionOf));
+    const isChecked = this.parts.config.flag("repl-check-commands");
+    const limiting = this.replicas.filter((link) => isChecked || !link.isRedis8);
+    return Math.min(RDB_VERSION_NEWEST, ...limiting.map(streamVersionOf));
   }
 
   get types(): ReplicaTypes {

@@ -3,7 +3,11 @@
 //
 // A replica has a feature if its handshake shows that, or if the data of its full sync needs the feature: otherwise
 // it could not load that data.
-import { RDB_VERSION_NEWEST } from "../../../assembly/rdb/format.ts";
+import {
+  RDB_VERSION_FIELD_EXPIRY,
+  RDB_VERSION_NEWEST,
+  RDB_VERSION_PRODUCERS,
+} from "../../../assembly/rdb/format.ts";
 import type { ReplicaFeature } from "../../commands/row.ts";
 import type { CommandTable } from "../../commands/table.ts";
 import type { Config } from "../../config/config.ts";
@@ -42,9 +46,8 @@ interface Feature {
 
 const KEY_LOCKING = "allow-key-locking";
 
-const hasNewestStreams = (link: ReplicaLink): boolean => streamVersionOf(link) === RDB_VERSION_NEWEST;
 const hasFieldExpiry = (link: ReplicaLink): boolean =>
-  hasNewestStreams(link) || (link.valkeyRelease ?? 0) >= VALKEY_FORMAT_RELEASE;
+  streamVersionOf(link) >= RDB_VERSION_FIELD_EXPIRY || (link.valkeyRelease ?? 0) >= VALKEY_FORMAT_RELEASE;
 
 /** The options of XADD end at the entry's ID: the first argument that is neither a word nor an option's value. */
 function hasProducer(args: Args): boolean {
@@ -58,10 +61,14 @@ function hasProducer(args: Args): boolean {
 }
 
 const FEATURES: Readonly<Record<ReplicaFeature, Feature>> = {
-  nack: { text: "XNACK", isAnnounced: hasNewestStreams, wasPropagated: ({ rdb }) => rdb.nackCount > 0 },
+  nack: {
+    text: "XNACK",
+    isAnnounced: (link) => streamVersionOf(link) >= RDB_VERSION_NEWEST,
+    wasPropagated: ({ rdb }) => rdb.nackCount > 0,
+  },
   producers: {
     text: "idempotent producers",
-    isAnnounced: hasNewestStreams,
+    isAnnounced: (link) => streamVersionOf(link) >= RDB_VERSION_PRODUCERS,
     wasPropagated: ({ rdb }) => rdb.idempotentWriteCount > 0,
     isInRequest: (args) => !args.is(0, "XADD") || hasProducer(args),
   },

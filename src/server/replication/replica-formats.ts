@@ -3,6 +3,7 @@
 // without having acknowledged the previous one.
 import {
   RDB_VERSION,
+  RDB_VERSION_FIELD_EXPIRY,
   RDB_VERSION_NEWEST,
   RDB_VERSION_PRODUCERS,
   RDB_VERSION_SHARED,
@@ -43,7 +44,9 @@ interface FailedSync {
 
 /** Returns the newest RDB version of a stream that the replica is known to read. */
 export function streamVersionOf(link: ReplicaLink): number {
-  if (link.readsEveryVersion || link.isRedis8) return RDB_VERSION_NEWEST;
+  if (link.readsEveryVersion) return RDB_VERSION_NEWEST;
+  // Every minor release of Redis 8 has the same handshake, so only a full sync shows what it reads.
+  if (link.isRedis8) return Math.max(RDB_VERSION_FIELD_EXPIRY, link.syncedRdbVersion);
   return link.valkeyRelease === undefined ? RDB_VERSION : RDB_VERSION_SHARED;
 }
 
@@ -91,6 +94,7 @@ export class ReplicaFormats {
 
   onStarted(link: ReplicaLink, rdbVersion: number): void {
     const { log, snapshots } = this.parts;
+    link.syncedRdbVersion = rdbVersion;
     link.unacknowledged = { rdbVersion, mayLackTypes: this.types.mayLack(link) };
     this.types.check(link);
     if (link.withoutKeys || rdbVersion === RDB_VERSION_NEWEST) return;

@@ -46,6 +46,8 @@ export class ReplicaLink implements ConnectedReplica {
   createdValues: readonly number[] | undefined;
   /** True if the replica has announced a capability that only Redis 8 and later have. */
   isRedis8 = false;
+  /** The RDB version of this connection's full sync. 0 after a partial resync. */
+  syncedRdbVersion = 0;
   /** The major release in REPLCONF VERSION. */
   valkeyRelease: number | undefined;
   /** What the full sync has required of the replica, until the first acknowledgement. */

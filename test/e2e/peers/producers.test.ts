@@ -56,7 +56,10 @@ test.skipIf(!hasPeer("redis")).each([
 test.skipIf(!hasPeer("redis"))(
   "Redis 8.8 as a replica adds a message again once it has expired",
   async () => {
-    const [server, other] = await Promise.all([start("slotmesh"), start("redis")]);
+    const [server, other] = await Promise.all([
+      start("slotmesh", { "repl-check-commands": "no" }),
+      start("redis"),
+    ]);
     const master = await server.connect();
     const replica = await attachReplica(other, server);
     await master.must("XADD", "s", "*", "f", "v");

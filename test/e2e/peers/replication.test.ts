@@ -117,6 +117,7 @@ test.each([...MODES])("replicas of every version apply the writes of compat-vers
     await detachLast();
     await writeAndCompare(random, master, replicas, NEEDS_REDIS_8);
     if (hasPeer("valkey")) await detachLast();
+    await master.ok("CONFIG", "SET", "repl-check-commands", "no");
     await writeAndCompare(random, master, replicas, []);
   });
   expect(await master.text("INFO", "stats")).toContain(`sync_full:${servers.length}\r`);

@@ -69,7 +69,8 @@ function compare(server: Server, replica: Server, isRedis8: boolean, reference?:
 test.skipIf(!hasPeer("redis"))(
   "Redis 8.8 replicates the streams of slotmesh",
   async () => {
-    await compare(await startOurs(), await startPeer(scope, "redis", FLAGS), true);
+    const master = await startSlotmesh(scope, { ...FLAGS, "compat-version": 8, "repl-check-commands": "no" });
+    await compare(master, await startPeer(scope, "redis", FLAGS), true);
   },
   TIMEOUT_MS,
 );

@@ -40,13 +40,18 @@ async function attach(node: Node, kind: Kind): Promise<Peer> {
   return replica;
 }
 
+function dumpOf(client: Peer, key: string): Buffer {
+  const reply = client.must("DUMP", key);
+  return Buffer.from(reply.slice(reply.indexOf("\n") + 1, -2), "latin1");
+}
+
 const REFUSED_FOR: readonly (readonly [request: string, kinds: readonly Kind[]])[] = [
   ["XADD s * IDMP v", []],
   ["XADD s MINID ~ 0 LIMIT 5 * IDMP v", []],
-  ["XADD s MAXLEN ~ 5 IDMP p 1 * f v", ["redis7", "valkey8", "valkey9"]],
-  ["XADD s NOMKSTREAM IDMPAUTO p * f v", ["redis7", "valkey8", "valkey9"]],
-  ["XCFGSET s IDMP-MAXSIZE 5", ["redis7", "valkey8", "valkey9"]],
-  ["XNACK s g FAIL IDS 1 1", ["redis7", "valkey8", "valkey9"]],
+  ["XADD s MAXLEN ~ 5 IDMP p 1 * f v", FOREIGN],
+  ["XADD s NOMKSTREAM IDMPAUTO p * f v", FOREIGN],
+  ["XCFGSET s IDMP-MAXSIZE 5", FOREIGN],
+  ["XNACK s g FAIL IDS 1 1", FOREIGN],
   ["HGETEX h FIELDS 1 f", []],
   ["HGETEX h EX 9 FIELDS 1 f", ["redis7", "valkey8"]],
   ["HEXPIRE h 9 FIELDS 1 f", ["redis7", "valkey8"]],
@@ -90,6 +95,39 @@ test("a replica that has loaded a type receives its writes", async () => {
   expect(client.ask("BF.ADD", "b", "x")).toMatch(REFUSED);
 });
 
+const NACKED = [
+  "XADD s 1 f v",
+  "XGROUP CREATE s g 0",
+  "XREADGROUP GROUP g c STREAMS s >",
+  "XNACK s g FAIL IDS 1 1",
+];
+
+test.each([
+  ["an idempotent producer", ["XADD s IDMP p 1 * f v"], true],
+  ["a released entry", NACKED, false],
+])("a full sync with %s shows which stream commands Redis 8 has", async (_, requests, refusesNack) => {
+  const { node, client } = startMaster();
+  for (const request of requests) client.must(...request.split(" "));
+  await attach(node, "redis8");
+  client.must("XADD", "s", "IDMP", "p", 2, "*", "f", "v");
+  expect(REFUSED.test(client.ask("XNACK", "s", "g", "FAIL", "IDS", 1, 1))).toBe(refusesNack);
+});
+
+test.each([
+  ["yes", 10],
+  ["no", 14],
+])("with repl-check-commands %s, Redis 8 gets a restored stream in version %d", async (setting, version) => {
+  const source = startMaster().client;
+  for (const request of NACKED) source.must(...request.split(" "));
+  const { node, client } = startMaster();
+  client.must("CONFIG", "SET", "repl-check-commands", setting);
+  const replica = await attach(node, "redis8");
+  client.must("RESTORE", "s", 0, dumpOf(source, "s"));
+  await eventually(() => replica.peek().includes("ABSTTL"), "the RESTORE");
+  const stream = replica.peek();
+  expect(stream.charCodeAt(stream.lastIndexOf("\r\n$6\r\nABSTTL") - 10)).toBe(version);
+});
+
 test("a replica needs a full sync after such a write has happened in its absence", async () => {
   const { node, client } = startMaster();
   (await attach(node, "redis8")).close();
@@ -105,16 +143,9 @@ test("a replica needs a full sync after such a write has happened in its absence
 test("a restored value disconnects a replica that may lack its type", async () => {
   const source = startMaster().client;
   source.must("JSON.SET", "j", "$", 1);
-  const payload = Buffer.from(
-    source
-      .must("DUMP", "j")
-      .replace(/^.*\r\n/, "")
-      .slice(0, -2),
-    "latin1",
-  );
   const { node, client } = startMaster();
   await attach(node, "redis8");
-  client.must("RESTORE", "j", 0, payload);
+  client.must("RESTORE", "j", 0, dumpOf(source, "j"));
   node.replication.master.tick();
   expect(node.replication.master.replicas).toEqual([]);
 });
