@@ -2,14 +2,11 @@
 // may replicate could collect passwords in that way. A replica therefore proves to its master that it has the hash of
 // each password, as a node of the same deployment does.
 import { bytesOf } from "../resp/byte-text.ts";
-import type { Info } from "../resp/info-fields.ts";
 import type { User, Users } from "./users.ts";
 
 /** The prefix of the `REPLCONF capa` value with the concatenated proofs. */
 export const PROOFS_CAPABILITY = "slotmesh-proofs=";
 const PROOF_DIGITS = 32;
-/** The INFO field of a master that marks the replicas without the reader's password as `unverified`. */
-export const MARKING_FIELD = "verifies_replicas";
 
 /** What a master knows about a replica's credentials. */
 export interface ReplicaCredentials {
@@ -41,18 +38,3 @@ export const mayReceiveLogin = (
   hashes.length === 0 ||
   isAdministrator(users, user) ||
   hashes.some((hash) => user.rules.passwordHashes.has(hash) || proofs.includes(proofOf(users, hash)));
-
-/**
- * The check for a master that marks no replica. Such a master does not show which connection has announced an address,
- * so all of its replicas must be logged in as the reader's user.
- * @param before the reply to CLIENT LIST TYPE replica that precedes `info`
- * @param after the same, following `info`
- */
-export function areAllLoggedInAs(user: string, before: string, info: Info, after: string): boolean {
-  const [first, second] = [before.split("\n").filter(Boolean), after.split("\n").filter(Boolean)];
-  const isOwn = (line: string): boolean => (/ user=(\S*)/.exec(line)?.[1] ?? user) === user; // Redis 5 has no users
-  // A connection that is in both lists was there during INFO, so the count excludes any other.
-  const laterIds = new Set(second.map((line) => line.split(" ")[0]));
-  const stable = first.filter((line) => laterIds.has(line.split(" ")[0]));
-  return stable.every(isOwn) && stable.length === Number(info.get("connected_slaves"));
-}

@@ -46,9 +46,10 @@ export class StandaloneSource implements Source<StandaloneReport> {
       isSolo,
       hasJoinedCluster: maybeSolo && !isSolo,
       runId: info.get("run_id"),
-      master: info.has("master_host")
-        ? { host: info.get("master_host")!, port: Number(info.get("master_port")) }
-        : undefined,
+      master:
+        info.get("role") === "slave"
+          ? { host: info.get("master_host")!, port: Number(info.get("master_port")) }
+          : undefined,
       replicas: isProxy ? [] : replicas,
     };
   }

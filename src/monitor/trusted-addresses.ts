@@ -1,6 +1,6 @@
 // Decides which addresses of a standalone server or a Sentinel set may receive the monitor's password. A replica
 // announces its own address, so any client that may replicate could otherwise collect that password.
-import { areAllLoggedInAs, MARKING_FIELD } from "../acl/replica-proofs.ts";
+import { checkedInfo, checkRequests, marksReplicas } from "../acl/replica-check.ts";
 import { DEFAULT_USER } from "../acl/users.ts";
 import { addressText } from "../client/address.ts";
 import type { CommandLink } from "../client/command-link.ts";
@@ -52,16 +52,15 @@ export class TrustedAddresses {
 }
 
 async function verifiedReplicasOf(link: CommandLink): Promise<string[]> {
-  const marked = await readInfo(link, "replication");
-  if (marked.has(MARKING_FIELD)) return unmarkedReplicasIn(marked);
-  const list = (): Promise<string> => link.text("CLIENT", "LIST", "TYPE", "replica");
-  const [before, info, after] = await Promise.all([list(), readInfo(link, "replication"), list()]);
+  const info = await readInfo(link, "server", "replication");
+  if (marksReplicas(info)) return unmarkedReplicasIn(info);
   const { username = DEFAULT_USER } = link.target;
   const user = username instanceof Uint8Array ? byteText(username) : fromUnicode(String(username));
-  return areAllLoggedInAs(user, before, info, after) ? unmarkedReplicasIn(info) : [];
+  const replies = await Promise.all(checkRequests(user, info).map((request) => link.ask(...request)));
+  return unmarkedReplicasIn(checkedInfo(user, replies));
 }
 
-const unmarkedReplicasIn = (info: Info): string[] =>
+const unmarkedReplicasIn = (info: Info | undefined): string[] =>
   [...numberedIn(info, "slave").values()]
     .filter((replica) => !replica.has("unverified"))
     .map((replica) => addressText({ host: replica.get("ip") ?? "", port: Number(replica.get("port")) }));

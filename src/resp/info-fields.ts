@@ -73,12 +73,18 @@ export class FieldRenderer {
 /** The fields of another server's reply to INFO or CLUSTER INFO. See client/info.ts for the requests. */
 export type Info = ReadonlyMap<string, string>;
 
-/** Parses a reply to INFO or CLUSTER INFO. Lines that are not `field:value` are skipped. */
+/**
+ * Parses a reply to INFO or CLUSTER INFO. Lines that are not `field:value` are skipped. On Redis, the address that a
+ * replica announces can contain further lines, so no line replaces a field that precedes the replicas.
+ */
 export function infoFields(text: string): Info {
   const fields = new Map<string, string>();
+  let fixed: ReadonlySet<string> | undefined;
   for (const line of text.split("\r\n")) {
     const colon = line.indexOf(":");
-    if (colon > 0) fields.set(line.slice(0, colon), line.slice(colon + 1));
+    const name = line.slice(0, colon);
+    if (name === "slave0") fixed ??= new Set(fields.keys());
+    if (colon > 0 && fixed?.has(name) !== true) fields.set(name, line.slice(colon + 1));
   }
   return fields;
 }

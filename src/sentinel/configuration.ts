@@ -11,6 +11,7 @@ import {
   sentinelOptionText,
   setMasterOption,
   setSentinelOption,
+  settingText,
 } from "./options.ts";
 import { parseInteger } from "./number.ts";
 import { currentAddress } from "./phase.ts";
@@ -192,7 +193,7 @@ function masterLines(state: SentinelState, master: Master): SentinelLine[] {
     if (option.type === "renaming") return []; // written last, from `settings.renamed`
     return settings[option.field] === defaults[option.field]
       ? []
-      : [[option.name, name, String(settings[option.field])]];
+      : [[option.name, name, settingText(settings[option.field])]];
   });
   return [
     ["monitor", name, ...hostAndPort(current), String(settings.quorum)],

@@ -141,6 +141,8 @@ export interface MasterSettings {
   password: string;
   notificationScript: string;
   reconfigScript: string;
+  /** False to log in to every listed replica, even if it may lack `password` (`verify-replicas`). */
+  verifiesReplicas: boolean;
   /** The `rename-command` mapping, from the lowercase command name to its name on the servers. */
   readonly renamed: Map<string, string>;
 }

@@ -20,6 +20,8 @@ export type PendingReply =
 export interface ReplicaCheck {
   readonly type: "replicas";
   readonly instance: Master;
+  /** The number of requests. */
+  readonly count: number;
   readonly replies: ReplyValue[];
 }
 

@@ -36,6 +36,7 @@ export function defaultSettings({ timings }: SentinelState, quorum: number): Mas
     password: "",
     notificationScript: "",
     reconfigScript: "",
+    verifiesReplicas: true,
     renamed: new Map(),
   };
 }

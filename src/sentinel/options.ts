@@ -20,6 +20,7 @@ export type MasterOption =
        */
       readonly isUnwritten?: true;
     }
+  | { readonly name: string; readonly type: "flag"; readonly field: Fields<MasterSettings, boolean> }
   | { readonly name: string; readonly type: "script"; readonly field: Fields<MasterSettings, string> }
   /** A user name or password. Changing it reconnects to the master and its replicas. */
   | { readonly name: string; readonly type: "credential"; readonly field: Fields<MasterSettings, string> }
@@ -35,6 +36,7 @@ export const MASTER_OPTIONS: readonly MasterOption[] = [
   { name: "client-reconfig-script", type: "script", field: "reconfigScript" },
   { name: "auth-pass", type: "credential", field: "password" },
   { name: "auth-user", type: "credential", field: "user" },
+  { name: "verify-replicas", type: "flag", field: "verifiesReplicas" },
   { name: "master-reboot-down-after-period", type: "number", field: "rebootDownAfterMs", min: 0 },
   { name: "quorum", type: "number", field: "quorum", min: 1, isUnwritten: true },
   { name: "rename-command", type: "renaming" },
@@ -63,6 +65,12 @@ export const DENY_SCRIPTS: SentinelOption = {
   field: "deniesScriptsReconfig",
 };
 
+const parseFlag = (value: string): boolean | undefined =>
+  /^(yes|no)$/i.test(value) ? value.toLowerCase() === "yes" : undefined;
+
+export const settingText = (value: string | number | boolean): string =>
+  typeof value === "boolean" ? (value ? "yes" : "no") : String(value);
+
 /** Sets a global option. Returns false if the value is invalid. */
 export function setSentinelOption(
   { settings }: SentinelState,
@@ -71,9 +79,9 @@ export function setSentinelOption(
 ): boolean {
   switch (option.type) {
     case "flag": {
-      const word = value.toLowerCase();
-      if (word !== "yes" && word !== "no") return false;
-      settings[option.field] = word === "yes";
+      const flag = parseFlag(value);
+      if (flag === undefined) return false;
+      settings[option.field] = flag;
       return true;
     }
     case "text":
@@ -91,8 +99,7 @@ export function setSentinelOption(
 }
 
 export function sentinelOptionText({ settings }: SentinelState, option: SentinelOption): string {
-  const value = settings[option.field];
-  return typeof value === "boolean" ? (value ? "yes" : "no") : String(value);
+  return settingText(settings[option.field]);
 }
 
 /**
@@ -111,6 +118,12 @@ export function setMasterOption(
       const number = parseInteger(value);
       if (number === undefined || number < option.min) return 0;
       settings[option.field] = number;
+      return undefined;
+    }
+    case "flag": {
+      const flag = parseFlag(value);
+      if (flag === undefined) return 0;
+      settings[option.field] = flag;
       return undefined;
     }
     case "script":

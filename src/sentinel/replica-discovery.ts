@@ -1,6 +1,6 @@
 // Adds the replicas that a master lists in INFO. A replica announces its own address, and the sentinel then logs in
-// there, so the replica must have the sentinel's password already (acl/replica-proofs.ts).
-import { areAllLoggedInAs, MARKING_FIELD } from "../acl/replica-proofs.ts";
+// there, so the replica must have the sentinel's password already (acl/replica-check.ts).
+import { checkedInfo, checkRequests, marksReplicas } from "../acl/replica-check.ts";
 import { DEFAULT_USER } from "../acl/users.ts";
 import { ReplyError } from "../resp/errors.ts";
 import { type Info, infoFields, numberedIn } from "../resp/info-fields.ts";
@@ -12,43 +12,55 @@ import { addReplica, pruneReplicas } from "./masters.ts";
 import { parseAddress } from "./state.ts";
 import type { StepContext } from "./step-context.ts";
 
-const LIST_REPLICAS = ["CLIENT", "LIST", "TYPE", "replica"];
-const CHECK_REQUESTS = [LIST_REPLICAS, ["INFO", "replication"], LIST_REPLICAS];
-/** The replies of a master on which this sentinel can never run CLIENT LIST. */
-const FORBIDDEN = /^(NOPERM|ERR unknown)/i;
-
-export function discoverReplicas(step: StepContext, master: Master, info: Info): void {
-  if (master.settings.password === "" || info.has(MARKING_FIELD)) return addListed(step, master, info, true);
-  if (newReplicasIn(step, master, info).length === 0) return;
-  const check: ReplicaCheck = { type: "replicas", instance: master, replies: [] };
-  for (const request of CHECK_REQUESTS) sendCommand(step, master, request, check);
+interface Listed {
+  readonly address: Address;
+  readonly isMarked: boolean;
 }
 
-/** Handles each of the replies to `CHECK_REQUESTS`. */
-export function handleCheckReply(step: StepContext, check: ReplicaCheck, value: ReplyValue): void {
-  const { instance: master, replies } = check;
-  if (replies.push(value) < CHECK_REQUESTS.length) return;
-  const [before, text, after] = replies;
-  if (typeof text !== "string") return;
-  const info = infoFields(text);
-  if (typeof before === "string" && typeof after === "string")
-    addListed(
+/** The replies of a master on which this sentinel can never run its check. */
+const FORBIDDEN = /^(NOPERM|ERR unknown)/i;
+
+const MARKED =
+  "It must be a slotmesh server that has the sentinel's user and, behind NAT, replica-announce-ip";
+const OTHER_USERS = "The master does not show that all its replicas are logged in as the sentinel's user";
+const DENIED = "The master denies the sentinel's check with CLIENT LIST";
+
+const userOf = ({ settings }: Master): string => settings.user || DEFAULT_USER;
+
+export function discoverReplicas(step: StepContext, master: Master, info: Info): void {
+  const { password, verifiesReplicas } = master.settings;
+  const listed = newReplicasIn(step, master, info);
+  if (listed.length === 0) return;
+  if (password === "" || !verifiesReplicas) return addAll(step, master, listed);
+  if (marksReplicas(info)) {
+    const verified = listed.filter(({ isMarked }) => !isMarked);
+    addAll(step, master, verified);
+    return warnOfUnverified(
       step,
       master,
-      info,
-      areAllLoggedInAs(master.settings.user || DEFAULT_USER, before, info, after),
+      listed.find(({ isMarked }) => isMarked),
+      MARKED,
     );
-  // Redis recommends a sentinel user without CLIENT LIST. Such a sentinel could otherwise never fail over.
-  else if (before instanceof ReplyError && FORBIDDEN.test(before.message))
-    addListed(step, master, info, true);
+  }
+  const requests = checkRequests(userOf(master), info);
+  const check: ReplicaCheck = { type: "replicas", instance: master, count: requests.length, replies: [] };
+  for (const request of requests) sendCommand(step, master, request, check);
+}
+
+/** Handles each of the replies to `checkRequests`. */
+export function handleCheckReply(step: StepContext, check: ReplicaCheck, value: ReplyValue): void {
+  const { instance: master, replies } = check;
+  if (replies.push(value) < check.count) return;
+  const error = replies.find((reply) => reply instanceof ReplyError);
+  if (error !== undefined && !FORBIDDEN.test(error.message)) return;
+  const info = error === undefined ? checkedInfo(userOf(master), replies) : undefined;
+  if (info !== undefined) return addAll(step, master, newReplicasIn(step, master, info));
+  const [ignored] = newReplicasIn(step, master, infoFields(master.info ?? ""));
+  warnOfUnverified(step, master, ignored, error === undefined ? OTHER_USERS : DENIED);
 }
 
 /** Reads lines such as `slave0:ip=127.0.0.1,port=6380,state=online,…`. */
-function newReplicasIn(
-  { state }: StepContext,
-  master: Master,
-  info: Info,
-): { readonly address: Address; readonly isMarked: boolean }[] {
+function newReplicasIn({ state }: StepContext, master: Master, info: Info): Listed[] {
   return [...numberedIn(info, "slave").values()].flatMap((line) => {
     const [ip, port] = [line.get("ip"), line.get("port")];
     if (ip === undefined || port === undefined) return [];
@@ -59,13 +71,8 @@ function newReplicasIn(
   });
 }
 
-/** @param isTrusted false to ignore even the replicas that the master has not marked */
-function addListed(step: StepContext, master: Master, info: Info, isTrusted: boolean): void {
-  for (const { address, isMarked } of newReplicasIn(step, master, info)) {
-    if (isMarked || !isTrusted) {
-      warnOfUnverified(step, master, address, isMarked);
-      continue;
-    }
+function addAll(step: StepContext, master: Master, listed: readonly Listed[]): void {
+  for (const { address } of listed) {
     const replica = addReplica(step.state, master, address, step.nowMs);
     if (replica === undefined) continue;
     step.emitInstanceEvent("notice", "+slave", replica);
@@ -77,15 +84,15 @@ function addListed(step: StepContext, master: Master, info: Info, isTrusted: boo
 function warnOfUnverified(
   step: StepContext,
   { name }: Master,
-  { host, port }: Address,
-  isMarked: boolean,
+  ignored: Listed | undefined,
+  reason: string,
 ): void {
-  const remedy = isMarked
-    ? "Give it the same users as its master. If it is a trusted server of Redis or Valkey"
-    : "All replicas of this master must log in as the sentinel's user. If this one is trusted";
+  if (ignored === undefined) return;
+  const { host, port } = ignored.address;
   step.warnOccasionally(
-    "unverified",
+    `unverified ${name}`,
     `Ignoring the replica ${formatHostPort(host, port)} of ${name}, which could learn auth-pass from a login. ` +
-      `${remedy}, add 'sentinel known-replica ${name} ${host} ${port}' to the file of each stopped sentinel`,
+      `${reason}. If you trust every user who may run PSYNC or SYNC, run ` +
+      `'SENTINEL SET ${name} verify-replicas no' on each sentinel`,
   );
 }

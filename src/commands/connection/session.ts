@@ -19,6 +19,8 @@ import { parseClientName } from "./clients.ts";
 import type { Context } from "../context.ts";
 import { BUILT_IN_MODULES, modulesInHello, writeModules } from "../server/built-in-modules.ts";
 
+const RESET_OF_REPLICA = new ReplyError("ERR can only reset normal client connections");
+
 export function ping({ client }: Context, args: Args, reply: Reply): void {
   if (args.count > 2) throw wrongArgumentCount("ping");
   if (client.subscriptions !== undefined && client.protocol === 2) {
@@ -117,6 +119,8 @@ function writeHello({ client, server }: Context, reply: Reply): void {
 /** RESET: restores the connection's initial state. */
 export function reset(ctx: Context, _args: Args, reply: Reply): void {
   const { client } = ctx;
+  // A replica would otherwise pass for the default user, whose password it may lack.
+  if (client.kind === "replica") throw RESET_OF_REPLICA;
   client.name = "";
   client.toolName = "";
   client.sharding = undefined;

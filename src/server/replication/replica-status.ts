@@ -1,5 +1,5 @@
 // The replication section of INFO, and the status of each replica for INFO and metrics.
-import { MARKING_FIELD } from "../../acl/replica-proofs.ts";
+import { MARKING_FIELD } from "../../acl/replica-check.ts";
 import type { Config } from "../../config/config.ts";
 import { steadyMs } from "../../io/clock.ts";
 import type { Backlog } from "../../replication/backlog.ts";
@@ -55,13 +55,13 @@ export function replicationFields(
   return [
     ["role", isReplica ? "slave" : "master"],
     ...(isReplica ? masterLinkFields(machine, backlog.end, config, hasDiverged) : []),
+    ...(isVerified && replicas.length > 0 ? [[MARKING_FIELD, 1] satisfies Field] : []),
     ["connected_slaves", replicas.length],
     ...(hasMinimum ? [["min_slaves_good_slaves", goodCount] satisfies Field] : []),
     ...replicas.map((link, i): Field => [
       `slave${i}`,
       { ...replicaStatus(link), ...(isVerified?.(link) === false && { unverified: 1 }) },
     ]),
-    ...(isVerified && replicas.length > 0 ? [[MARKING_FIELD, 1] satisfies Field] : []),
     ...types.fields(),
     ["master_failover_state", failover],
     ["master_replid", history.replId],

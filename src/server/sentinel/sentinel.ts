@@ -102,10 +102,12 @@ export class Sentinel implements SentinelApi {
   #logPasswordRisks(): void {
     const { log, users } = this.parts;
     for (const text of passwordWarnings(this.state)) log.warn(text);
-    if ([...this.state.masters.values()].every(({ settings }) => settings.password === "")) return;
-    log.notice(
-      "On a master of Redis or Valkey, this sentinel needs CLIENT LIST to verify the replicas that receive auth-pass. Without it, allow REPLCONF and PSYNC only to trusted users.",
-    );
+    const guarded = [...this.state.masters.values()].filter(({ settings }) => settings.password !== "");
+    if (guarded.length === 0) return;
+    for (const { name } of guarded.filter(({ settings }) => !settings.verifiesReplicas))
+      log.notice(
+        `With 'verify-replicas no', any client that may replicate ${toUnicode(name)} can obtain auth-pass: allow PSYNC and SYNC only to trusted users.`,
+      );
     if (!users.requiresAuthentication && !users.default.isRestricted)
       log.notice("Any client of this sentinel can reconfigure it and obtain auth-pass: set requirepass.");
   }

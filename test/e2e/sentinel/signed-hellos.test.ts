@@ -55,7 +55,6 @@ test("a sentinel that accepts plain hellos warns, and the manual's ACL rule stop
   const { master, trap, lines, forge } = await startMaster();
   const sentinel = await startSentinel(scope, "slotmesh", ["sentinel-signed-hellos no", ...lines]);
   await sentinel.child.waitForOutput("can make this sentinel send its passwords");
-  await sentinel.child.waitForOutput("allow REPLCONF and PSYNC only to trusted users");
   await sentinel.child.waitForOutput("Any client of this sentinel can reconfigure it");
   await untilWatching(sentinel, 0, 0);
   await eventually(async () => (await forge(), trap.text.includes("master-secret")), "the warning is true");
@@ -91,7 +90,7 @@ test("a sentinel logs in to a replica with the master's users, but not to an add
   expect(trap.text).toBe("");
 });
 
-test("a sentinel accepts the replicas of a Redis master only if they log in as its user, or if it cannot check", async () => {
+test("a sentinel accepts the replicas of a Redis master only if they log in as its user, or if the operator asks", async () => {
   const { master, trap, lines } = await startMaster();
   const admin = await master.connect();
   await admin.ok("ACL", "SETUSER", "copier", "on", ">own", "+psync", "+replconf");
@@ -113,5 +112,19 @@ test("a sentinel accepts the replicas of a Redis master only if they log in as i
   expect(trap.text).toBe("");
 
   const narrow = await startSentinel(scope, "slotmesh", [...lines, `sentinel auth-user ${MASTER} narrow`]);
+  await narrow.child.waitForOutput(`SENTINEL SET ${MASTER} verify-replicas no`);
+  expect(trap.text).toBe("");
+  const operator = await narrow.connect();
+  await expect(operator.must("SENTINEL", "SET", MASTER, "verify-replicas", "maybe")).rejects.toThrow(
+    "Invalid",
+  );
+  await operator.ok("SENTINEL", "SET", MASTER, "verify-replicas", "no");
   await narrow.child.waitForOutput(`+slave slave 127.0.0.1:${own.port}`);
+
+  const trusting = await startSentinel(scope, "slotmesh", [
+    ...lines,
+    `sentinel verify-replicas ${MASTER} no`,
+  ]);
+  await trusting.child.waitForOutput("allow PSYNC and SYNC only to trusted users");
+  await trusting.child.waitForOutput(`+slave slave 127.0.0.1:${trap.port}`);
 });

@@ -1,5 +1,6 @@
 // How the members of a standalone deployment follow from the nodes' reports.
 import { expect, test } from "bun:test";
+import type { CommandLink } from "../../../src/client/command-link.ts";
 import type { Topology } from "../../../src/monitor/source.ts";
 import { REMOVAL_DELAY_MS, StandaloneSource } from "../../../src/monitor/standalone-source.ts";
 
@@ -37,4 +38,12 @@ test("a second address of a server is hidden only while both addresses lead to t
     source.merge(reports, { members: [], migrations: [], isServing: false }).members.map(({ port }) => port);
   expect(portsOf({ ...report(1, undefined), runId: "2" }, report(2, undefined))).toEqual([1]);
   expect(portsOf(report(1, undefined, 2))).toEqual([1, 2]);
+});
+
+// Redis prints an announced address as it is, and the dashboard logs in to a server's master without a check.
+test("lines in a replica's address do not give a master a master", async () => {
+  const address = "b\r\nrole:slave\r\nmaster_host:b\r\nmaster_port:2\r\nrest:";
+  const text = `role:master\r\nconnected_slaves:1\r\nslave0:ip=${address},port=2\r\n`;
+  const link = { ask: () => Promise.resolve(text) } as unknown as CommandLink;
+  expect((await new StandaloneSource([at(1)]).query(link, at(1))).master).toBeUndefined();
 });

@@ -26,7 +26,7 @@ async function logIn(server: Server, user: string, password = `${user}-password`
   return connection;
 }
 
-async function announceFalseReplica(sim: Simulation, master: Server, user: string): Promise<void> {
+async function announceFalseReplica(sim: Simulation, master: Server, user: string): Promise<Connection> {
   await master.must("CONFIG", "SET", "repl-diskless-sync-delay", 60); // the client cannot read a snapshot
   const client = await logIn(master, user);
   await client.must("REPLCONF", "listening-port", FALSE_PORT, "capa", "slotmesh-proofs=0");
@@ -34,6 +34,7 @@ async function announceFalseReplica(sim: Simulation, master: Server, user: strin
   await sim.until("the client is listed", async () =>
     String(await master.must("INFO")).includes(`port=${FALSE_PORT}`),
   );
+  return client;
 }
 
 async function isVerified(reader: Connection, port: number): Promise<boolean | undefined> {
@@ -73,4 +74,15 @@ scenario("FAILOVER does not choose a client that lacks masterauth", async (sim) 
   await announceFalseReplica(sim, master, "backup");
   expect(await master.call("FAILOVER")).toContain("has not proved this password");
   expect(await master.must("SET", "key", "value")).toBe("OK");
+});
+
+scenario("RESET does not give a replica the rights of the default user", async (sim) => {
+  const master = await startWithUsers(sim, 1);
+  const [admin, sentinel] = [master.connect(), await logIn(master, "sentinel")];
+  const client = await announceFalseReplica(sim, master, "replica");
+  await admin.must("CONFIG", "SET", "requirepass", "secret");
+  void client.call("RESET");
+  await sim.sleep(100);
+  expect(await admin.must("CLIENT", "LIST", "TYPE", "replica")).not.toContain("user=default");
+  expect(await isVerified(sentinel, FALSE_PORT)).not.toBe(true);
 });
