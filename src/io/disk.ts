@@ -14,7 +14,8 @@ import { tmpdir } from "node:os";
 import { dirname, isAbsolute, join, resolve } from "node:path";
 import { FaultDomain, type Resource } from "./fault-domain.ts";
 import { syncDirectory, syncFile } from "./files/fsync.ts";
-import { removeLargeFile, renameOver } from "./files/open-file-names.ts";
+import { removeLargeFile, removeOpenFile, renameOver } from "./files/open-file-names.ts";
+import { directorySync, fileSync, runBlocking, type SyncSteps } from "./files/sync-steps.ts";
 import { codeOf, reasonOf } from "./reason.ts";
 import { DIRECTORY_MODE, FILE_MODE, fs, openPrivate } from "./files/file-system.ts";
 
@@ -370,31 +371,47 @@ export const isVersionOf = (path: string, other: string): boolean =>
  * is deleted just before the rename.
  */
 export function replaceFile(name: string, data: string | Uint8Array, isDurable = true): void {
+  runBlocking(replaceFileSteps(name, data, isDurable));
+}
+
+/**
+ * The steps of `replaceFile`.
+ * @param onRenamed called when the path leads to the new file, which a power failure may still undo
+ */
+export function* replaceFileSteps(
+  name: string,
+  data: string | Uint8Array,
+  isDurable: boolean,
+  onRenamed?: () => void,
+): SyncSteps {
   const path = replaceablePath(name);
-  attempt(path, () => {
-    const temporary = temporaryOf(path);
-    const bytes = typeof data === "string" ? new TextEncoder().encode(data) : data;
+  const temporary = temporaryOf(path);
+  const bytes = typeof data === "string" ? new TextEncoder().encode(data) : data;
+  let isRenamed = false;
+  const replace = (): void => {
+    if (isRenamed) return;
+    // If durability is not needed, delete the target first. Some file systems flush a file that is renamed
+    // over an existing file, and that flush would be the slowest step.
+    if (!isDurable) fs.rmSync(path, { force: true });
+    renameOver(temporary, path);
+    isRenamed = true;
+    onRenamed?.();
+  };
+  try {
+    const file = openPrivate(temporary, "w");
     try {
-      const file = openPrivate(temporary, "w");
-      try {
-        for (let at = 0; at < bytes.length;) at += fs.writeSync(file, bytes, at);
-        if (isDurable) syncFile(file);
-      } finally {
-        fs.closeSync(file);
-      }
-      // If durability is not needed, delete the target first. Some file systems flush a file that is renamed
-      // over an existing file, and that flush would be the slowest step.
-      if (!isDurable) fs.rmSync(path, { force: true });
-      const replace = (): void => renameOver(temporary, path);
-      if (isDurable) syncDirectory(path, replace);
-      else replace();
-    } catch (error) {
-      try {
-        fs.rmSync(temporary, { force: true });
-      } catch {} // report the original error
-      throw error;
+      for (let at = 0; at < bytes.length;) at += fs.writeSync(file, bytes, at);
+      if (isDurable) yield fileSync(file, temporary);
+    } finally {
+      fs.closeSync(file);
     }
-  });
+    if (isDurable) yield directorySync(path, replace);
+    else replace();
+  } catch (error) {
+    throw new DiskError(path, reasonOf(error), codeOf(error));
+  } finally {
+    if (!isRenamed) problemOf(() => attempt(path, () => removeOpenFile(temporary)));
+  }
 }
 
 /** Reads a file sequentially. Every method throws DiskError. */

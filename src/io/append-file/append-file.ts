@@ -47,7 +47,7 @@ export class AppendFile implements Resource, TrackedFile {
   constructor(
     readonly path: string,
     isNew: boolean,
-    private readonly isDurable: boolean,
+    readonly isDurable: boolean,
   ) {
     refusePipe(path);
     if (isNew) remove(journalOf(path)); // remove any journal left over from a deleted file with the same name

@@ -89,7 +89,7 @@ function unlessUnsupported(error: Error | null): Error | null {
   return NO_DIRECTORY_SYNC.has(code) || (code === "EACCES" && process.platform === "win32") ? null : error;
 }
 
-function errorOf(call: () => unknown): Error | null {
+export function errorOf(call: () => unknown): Error | null {
   try {
     call();
     return null;

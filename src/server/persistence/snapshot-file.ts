@@ -126,8 +126,11 @@ export class SnapshotFile {
     }
   }
 
-  /** Writes in the background. Calls `ended` with the error or undefined, unless it is abandoned first. */
-  write(ended: (problem: unknown) => void): void {
+  /**
+   * Writes in the background. Calls `ended` with the error or undefined, unless it is abandoned first.
+   * @param mayFinish the file keeps its temporary name until this returns true
+   */
+  write(ended: (problem: unknown) => void, mayFinish = (): boolean => true): void {
     const fail = (problem: unknown): void => {
       if (this.#isFinished) return;
       this.abandon();
@@ -146,6 +149,7 @@ export class SnapshotFile {
       if (this.options.syncsIncrementally) this.#file.syncAhead();
       if (this.#isDelayed) return pacer.rest(step);
       if (!this.#snapshot.isDone) return pacer.next(step);
+      if (!mayFinish()) return pacer.rest(step);
       this.parts.snapshots.remove(this.#snapshot);
       this.#file.finishLater((problem) => {
         if (this.#isFinished) return;

@@ -155,6 +155,7 @@ export class SimulatedDisk implements FileSystem {
     this.beforeSync();
     const handle = this.#handle(file, syscall);
     const finish = handle.volume.beginSync(handle, syscall);
+    handle.volume.blockingSyncCount++;
     this.#block(handle.volume.fsyncMs);
     throwIfError(finish());
   }

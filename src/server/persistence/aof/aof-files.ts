@@ -15,7 +15,7 @@ import {
   remove,
   removeLarge,
   rename,
-  replaceFile,
+  replaceFileSteps,
   sizeOf,
 } from "../../../io/disk.ts";
 import {
@@ -31,6 +31,7 @@ import {
 } from "../../../log/aof-manifest.ts";
 import { bytesOf, toUnicode } from "../../../resp/byte-text.ts";
 import { syncDirectory } from "../../../io/files/fsync.ts";
+import { runBlocking, type SyncSteps } from "../../../io/files/sync-steps.ts";
 import { ClosedFile, type TrackedFile } from "../../../io/files/tracked-file.ts";
 import type { AppendFile } from "../../../io/append-file/append-file.ts";
 import { journalOf } from "../../../io/journal.ts";
@@ -170,12 +171,13 @@ export class AofFiles {
 
   /** Throws DiskError; `manifest` is unchanged then. */
   save(manifest: AofManifest): void {
+    runBlocking(this.saveSteps(manifest));
+  }
+
+  *saveSteps(manifest: AofManifest): SyncSteps {
     const path = this.manifestPath;
-    try {
-      replaceFile(path, bytesOf(formatManifest(manifest)), this.isDurable);
-    } finally {
-      this.#tracked.set(path, new ClosedFile(path)); // a failed save may have replaced the file too
-    }
+    const track = (): unknown => this.#tracked.set(path, new ClosedFile(path));
+    yield* replaceFileSteps(path, bytesOf(formatManifest(manifest)), this.isDurable, track);
     this.#manifest = manifest;
     this.#manifestDirectory = this.directory;
   }
@@ -233,7 +235,7 @@ export class AofFiles {
   }
 
   /** Deletes the files that a rewrite has replaced. */
-  removeHistory(): void {
+  *removeHistorySteps(): SyncSteps {
     const { config, log } = this.parts;
     const { history } = this.#manifest;
     if (history.length === 0 || config.flag("aof-disable-auto-gc")) return;
@@ -242,7 +244,7 @@ export class AofFiles {
       for (const path of [this.pathOf(part), journalOf(this.pathOf(part))]) removeLarge(path);
     }
     try {
-      this.save(withoutHistory(this.#manifest));
+      yield* this.saveSteps(withoutHistory(this.#manifest));
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
       // A manifest that lists deleted files is harmless.

@@ -58,10 +58,14 @@ export class AofRewriter {
   start(): boolean {
     const { log } = this.parts;
     try {
-      const rewrite = this.#begin();
+      const rewrite = this.#begin((error) => error && this.fail(dataErrorText(error)));
       this.#running = rewrite;
       log.notice("Background append only file rewriting started");
-      rewrite.file.write((problem) => this.#onEnded(rewrite, problem));
+      // After a failed rewrite, the manifest on disk may list a base of the same name until the switch replaces it.
+      rewrite.file.write(
+        (problem) => this.#onWritten(rewrite, problem),
+        () => !this.rotation.isSwitching,
+      );
       return true;
     } catch (error) {
       log.warn(`Can't rewrite append only file in background: ${dataErrorText(error)}`);
@@ -88,20 +92,22 @@ export class AofRewriter {
   }
 
   /** Takes the snapshot for a new base, and logs later changes to a new increment. Throws disk and memory errors. */
-  #begin(): Rewrite {
+  #begin(onSwitched?: (error?: Error) => void): Rewrite {
     const { changes } = this.parts;
+    this.rotation.finishNow();
     this.isScheduled = false;
     this.files.prepare(this.rotation.state === "on");
     changes.handleEvents();
     changes.flush();
-    const increment = this.rotation.beginIncrement();
+    const increment = this.rotation.beginIncrement(onSwitched);
     this.count++;
     return { ...this.rotation.beginBase(), increment, rdbFilesStarted: this.rdbSaves.filesStarted };
   }
 
   /** Starts a scheduled or automatic rewrite. */
   startIfDue(): void {
-    if (this.isRunning || !this.retries.allows(monotonicMs(), this.isScheduled)) return;
+    if (this.isRunning || this.rotation.isSwitching) return;
+    if (!this.retries.allows(monotonicMs(), this.isScheduled)) return;
     if (this.isScheduled) {
       this.start();
       return;
@@ -123,7 +129,9 @@ export class AofRewriter {
     return growth < limit ? undefined : growth;
   }
 
+  /** A rewrite that has written its base is completed instead. */
   abandon(): void {
+    this.rotation.finishNow();
     this.#running?.file.abandon();
     this.#running = undefined;
   }
@@ -134,9 +142,8 @@ export class AofRewriter {
     this.#onFailed(reason);
   }
 
-  #onEnded({ file, base, increment, rdbFilesStarted }: Rewrite, problem: unknown): void {
+  #onWritten({ file, base, increment, rdbFilesStarted }: Rewrite, problem: unknown): void {
     const { log } = this.parts;
-    this.#running = undefined;
     this.lastSeconds = file.seconds;
     // While the AOF is off, a later RDB save has newer data but would look older than this base.
     const isStale =
@@ -146,18 +153,27 @@ export class AofRewriter {
     if (isStale) remove(this.files.pathOf(base));
     if (problem === SNAPSHOT_ABORTED || isStale) {
       log.warn("Background AOF rewrite aborted because its snapshot is outdated: a new rewrite is scheduled");
+      this.#running = undefined;
       this.isScheduled = true;
       return;
     }
     try {
       if (problem !== undefined) throw problem;
+      if (this.rotation.state === "on")
+        return this.rotation.replaceBaseLater(base, increment, (error) => this.#onEnded(error));
       this.rotation.replaceBase(base, increment);
     } catch (error) {
-      return this.fail(dataErrorText(error));
+      return this.#onEnded(error);
     }
+    this.#onEnded(undefined);
+  }
+
+  #onEnded(error: unknown): void {
+    if (error !== undefined) return this.fail(dataErrorText(error));
+    this.#running = undefined;
     this.lastSucceeded = true;
     this.retries.reset();
-    log.notice("Background AOF rewrite finished successfully");
+    this.parts.log.notice("Background AOF rewrite finished successfully");
   }
 
   #onFailed(reason: string): void {

@@ -1,7 +1,11 @@
 // Creates the AOF's base and increment files, switches the writer to them and records them in the manifest.
+//
+// While the AOF is on, a rewrite saves its manifests in the background. Call `finishNow` before any other change to the
+// manifest or the state.
 import type { Config } from "../../../config/config.ts";
 import { AppendFile } from "../../../io/append-file/append-file.ts";
 import { DiskError, exists, remove, rename, sizeOf } from "../../../io/disk.ts";
+import { BackgroundSteps, runBlocking, type SyncSteps } from "../../../io/files/sync-steps.ts";
 import type { Log } from "../../../io/serving/log.ts";
 import {
   type AofManifest,
@@ -37,6 +41,7 @@ export class AofRotation {
   closedFilesBytes = 0;
   /** The file of the last `beginIncrement`. */
   #increment: AppendFile | undefined;
+  readonly #commit = new BackgroundSteps();
 
   constructor(
     private readonly parts: AofRotationParts,
@@ -55,6 +60,10 @@ export class AofRotation {
     const { config } = this.parts;
     const isAlways = config.value("appendfsync") === "always";
     this.barrier.set(state === "waiting" && (isAlways || this.files.isLost || config.hasBucket));
+  }
+
+  get isSwitching(): boolean {
+    return this.writer.isSwitching;
   }
 
   get sizeBytes(): number {
@@ -112,7 +121,13 @@ export class AofRotation {
     this.setState("on");
     this.isInterrupted = false;
     if (isNew && manifest.base !== undefined) this.aof.bucket?.onBase(files.pathOf(manifest.base));
-    files.removeHistory();
+    runBlocking(files.removeHistorySteps());
+  }
+
+  /** Blocks until no manifest is being saved. */
+  finishNow(): void {
+    this.writer.finishSwitch();
+    this.#commit.finishNow();
   }
 
   /** Call before the manifest lists an increment, and before anything is appended to it. Throws DiskError. */
@@ -133,8 +148,11 @@ export class AofRotation {
     if (!continuesAof && exists(detached)) remove(detached);
   }
 
-  /** Opens the increment that follows a rewrite's snapshot, unless the AOF is off. Throws DiskError. */
-  beginIncrement(): AofPart | undefined {
+  /**
+   * Opens the increment that follows a rewrite's snapshot, unless the AOF is off. Throws DiskError.
+   * @param done lets the switch to that increment run in the background. After an error, the previous one continues.
+   */
+  beginIncrement(done?: (error?: Error) => void): AofPart | undefined {
     const { files, writer } = this;
     if (this.state === "off") return undefined;
     if (this.state === "waiting") writer.stop(); // the base will cover the increment of a failed attempt
@@ -149,31 +167,52 @@ export class AofRotation {
     const part = nextIncrement(files.manifest, files.name);
     const file = new AppendFile(files.pathOf(part), true, files.isDurable);
     const { sizeBytes } = this;
+    const onSwitched = (error?: Error): void => {
+      if (error === undefined) {
+        files.trackIncrement((this.#increment = file));
+        this.closedFilesBytes = sizeBytes;
+        this.parts.log.notice(`Creating AOF incr file ${toUnicode(part.name)} on background rewrite`);
+      } else file.close();
+      done?.(error);
+    };
     try {
       this.#announce(part, file, this.state === "on");
+      const listing = files.saveSteps(withIncrement(files.manifest, part));
+      // A bucket's marks must agree with the manifest on disk at every moment.
+      if (done !== undefined && this.state === "on" && this.aof.bucket === undefined) {
+        writer.switchInBackground(file, listing, onSwitched);
+        return part;
+      }
       // In the waiting state, the increment enters the manifest together with its base.
-      if (this.state === "on") files.save(withIncrement(files.manifest, part));
+      if (this.state === "on") runBlocking(listing);
       writer.switchTo(file);
     } catch (error) {
       file.close();
       throw error;
     }
-    files.trackIncrement((this.#increment = file));
-    this.closedFilesBytes = sizeBytes;
-    this.parts.log.notice(`Creating AOF incr file ${toUnicode(part.name)} on background rewrite`);
+    onSwitched();
     return part;
   }
 
   /** Commits a rewrite by saving a manifest that lists its base. Throws DiskError. */
   replaceBase(base: AofPart, increment: AofPart | undefined): void {
+    runBlocking(this.#replaceBaseSteps(base, increment));
+  }
+
+  /** Like `replaceBase`. Writes continue meanwhile, because both manifests list the current increment. */
+  replaceBaseLater(base: AofPart, increment: AofPart | undefined, done: (error?: Error) => void): void {
+    this.#commit.start(this.#replaceBaseSteps(base, increment), done);
+  }
+
+  *#replaceBaseSteps(base: AofPart, increment: AofPart | undefined): SyncSteps {
     const { config } = this.parts;
     const { files, writer } = this;
     // The annotations of the new increment must be on disk before the old increments are dropped.
     const hasAckState = this.state === "on" && config.number("cluster-write-acks") > 0;
-    if (hasAckState && config.value("appendfsync") === "always") writer.finish();
+    if (hasAckState && config.value("appendfsync") === "always") yield writer.nextCommit();
     try {
       if (this.state === "off") this.#detachMarks(false);
-      files.save(withBase(files.manifest, base, increment));
+      yield* files.saveSteps(withBase(files.manifest, base, increment));
     } catch (error) {
       if (!files.mayList(base)) remove(files.pathOf(base));
       throw error;
@@ -186,6 +225,6 @@ export class AofRotation {
       writer.onRewritten();
       this.aof.bucket?.onBase(files.pathOf(base));
     }
-    files.removeHistory();
+    yield* files.removeHistorySteps();
   }
 }

@@ -9,6 +9,7 @@
 import { after, blockMs, soon, type Timer } from "../../../io/clock.ts";
 import type { AppendFile } from "../../../io/append-file/append-file.ts";
 import { DiskError, problemOf } from "../../../io/disk.ts";
+import { BackgroundSteps, type Syncable, type SyncSteps } from "../../../io/files/sync-steps.ts";
 import type { Outlet } from "../../../io/output/gathered-output.ts";
 import type { MutationLog } from "../../../log/mutation-log.ts";
 import type { AofStream } from "../../../log/aof-stream.ts";
@@ -57,6 +58,10 @@ export class AofWriter {
   #file: AppendFile | undefined;
   /** Earlier increments that may not be durable yet, with the log offset at which each ends. */
   readonly #previousFiles = new Map<AppendFile, number>();
+  /** While it runs, the buffered records belong to the next file, and must not be written. */
+  readonly #switch = new BackgroundSteps();
+  /** See `nextCommit`. */
+  #afterNextCommit: (() => void) | undefined;
   #isScheduled = false;
   /** Under `always`: replies are waiting for a running fsync. */
   #isCommitting = false;
@@ -110,6 +115,7 @@ export class AofWriter {
   }
 
   set policy(policy: SyncPolicy) {
+    this.finishSwitch();
     // Buffered replies still need their fsync, and a commit under `always` syncs only the current file.
     if (this.#policy === "always" || (policy === "always" && this.#isPreviousSyncing)) this.finish();
     this.#policy = policy;
@@ -118,6 +124,7 @@ export class AofWriter {
 
   /** Writes all pending records. Throws DiskError. */
   drain(): void {
+    this.finishSwitch();
     if (this.#file !== undefined) this.#append(this.#file);
   }
 
@@ -128,14 +135,62 @@ export class AofWriter {
   /** Continues in another file. If the previous file cannot be completed, throws DiskError and keeps it. */
   switchTo(next: AppendFile): void {
     if (this.#file === undefined) this.host.mutations.add(this.stream);
-    else this.#closePrevious(this.#file);
+    else {
+      this.#append(this.#file);
+      this.#closePrevious(this.#file);
+    }
     this.#file = next;
     this.stream.begin();
     this.#registerCondition();
   }
 
+  /**
+   * Like `switchTo`, without blocking. Call `drain` first. Later records stay buffered until `listing` has put the next
+   * file into the manifest. If that fails, they go to the current file.
+   */
+  switchInBackground(next: AppendFile, listing: SyncSteps, done: (error?: Error) => void): void {
+    this.stream.begin();
+    this.#switch.start(this.#switchSteps(next, listing), (error) => {
+      this.#scheduleFlush();
+      done(error);
+    });
+  }
+
+  *#switchSteps(next: AppendFile, listing: SyncSteps): SyncSteps {
+    const file = this.#file!;
+    if (this.#policy === "always" && file.isDurable)
+      yield { ...this.nextCommit(), syncNow: () => this.#syncOrFail(file) };
+    yield* listing;
+    this.#file = next;
+    this.#closePrevious(file);
+  }
+
+  get isSwitching(): boolean {
+    return this.#switch.isRunning;
+  }
+
+  finishSwitch(): void {
+    this.#switch.finishNow();
+  }
+
+  /** Under `always`: an fsync of everything that can be written, even if fsyncs are skipped. A failure stops the node. */
+  nextCommit(): Syncable {
+    return {
+      syncNow: () => this.finish(),
+      sync: (done) => {
+        this.#afterNextCommit = () => done(undefined);
+        this.#scheduleFlush();
+      },
+    };
+  }
+
+  #takeCommitWaiter(): (() => void) | undefined {
+    const waiter = this.#afterNextCommit;
+    this.#afterNextCommit = undefined;
+    return waiter;
+  }
+
   #closePrevious(file: AppendFile): void {
-    this.#append(file);
     if (this.#policy === "always") this.#syncOrFail(file);
     else this.#syncPrevious(file);
     file.close();
@@ -152,7 +207,7 @@ export class AofWriter {
   }
 
   #syncPrevious(file: AppendFile): void {
-    this.#previousFiles.set(file, this.stream.end);
+    this.#previousFiles.set(file, this.stream.end - this.stream.length);
     file.sync((problem) => {
       // A concurrent blocking fsync may have received the error instead.
       const isSynced = problem === undefined && unsyncedBytes(file) === 0;
@@ -192,12 +247,14 @@ export class AofWriter {
 
   /** Blocks until the whole log is durable, then releases the buffered replies, unless the disk failed. */
   finish(): void {
+    this.finishSwitch();
     this.#stopBatching();
     try {
       if (this.#file !== undefined) this.#append(this.#file);
       this.#syncPreviousNow();
       this.#file?.syncNow();
       this.#clearError();
+      this.#takeCommitWaiter()?.();
     } catch (error) {
       this.#onError(error);
     }
@@ -222,7 +279,7 @@ export class AofWriter {
   #write(): void {
     const file = this.#file;
     if (file === undefined || this.stream.length === 0 || this.host.writeError.value !== undefined) return;
-    if (!this.#waitsForPrevious) this.#tryToWrite(file);
+    if (!this.#mustWait) this.#tryToWrite(file);
   }
 
   /**
@@ -241,7 +298,7 @@ export class AofWriter {
   /** Retries failed writes, and starts the fsync of `everysec`. */
   tick(): void {
     const file = this.#file;
-    if (file === undefined) return;
+    if (file === undefined || this.isSwitching) return;
     // Only a new base can replace a previous file whose fsync has failed.
     if (this.#previousFiles.size > 0 && !this.#isPreviousSyncing && !this.host.isSaving)
       this.host.requestRewrite();
@@ -278,6 +335,10 @@ export class AofWriter {
       stream.markWritten(file.sizeBytes - before); // a failed write may have left some bytes
       this.host.recordLatency("aof-write", this.host.nowMs() - beganAtMs);
     }
+  }
+
+  get #mustWait(): boolean {
+    return this.isSwitching || this.#waitsForPrevious;
   }
 
   /** If the current file became durable before the previous one, a power failure would leave a gap. */
@@ -331,7 +392,7 @@ export class AofWriter {
     if (this.host.beforeCommit?.() === false) return;
     const file = this.#file;
     if (file === undefined) return this.#replies.releaseAll();
-    if (this.#isCommitting || (this.stream.length > 0 && this.#waitsForPrevious)) {
+    if (this.#isCommitting || (this.stream.length > 0 && this.#mustWait && !this.#afterNextCommit)) {
       if (this.#replies.byteCount + this.stream.length > MAX_PENDING_BYTES) this.finish();
       return;
     }
@@ -364,30 +425,37 @@ export class AofWriter {
   /** Returns false if no fsync is needed. */
   #beginSync(file: AppendFile): boolean {
     try {
-      this.#append(file);
+      if (!this.isSwitching) this.#append(file);
     } catch (error) {
       this.#onError(error);
       return true;
     }
-    if (unsyncedBytes(file) === 0 || this.host.skipsSync) return false;
+    const waiter = this.#takeCommitWaiter();
+    if (waiter === undefined && (unsyncedBytes(file) === 0 || this.host.skipsSync)) return false;
     const beganAtMs = this.host.nowMs();
-    const { end } = this.stream;
-    this.#replies.seal(end);
+    const end = this.stream.end - this.stream.length;
+    this.#replies.seal(this.stream.end);
     this.#isCommitting = true;
     const maxWaitMs = this.#group.chooseWaitMs(this.#replies.lastPassed, this.host);
     this.#replies.lastPassed = undefined;
-    this.#sync(file, (problem) => this.#onCommitted(problem, end, beganAtMs), maxWaitMs);
+    this.#sync(file, (problem) => this.#onCommitted(problem, end, beganAtMs, waiter), maxWaitMs);
     return true;
   }
 
-  #onCommitted(problem: DiskError | undefined, syncedTo: number, beganAtMs: number): void {
+  #onCommitted(
+    problem: DiskError | undefined,
+    syncedTo: number,
+    beganAtMs: number,
+    waiter?: () => void,
+  ): void {
     this.#isCommitting = false;
     if (problem !== undefined) return this.#onError(problem);
     const endedAtMs = this.host.nowMs();
     this.host.recordLatency("aof-fsync-always", endedAtMs - beganAtMs);
     this.#group.recordSync(this.#replies.count, beganAtMs, endedAtMs);
     this.#replies.release(syncedTo);
-    if (this.stream.length > 0 || !this.#replies.isEmpty) this.#scheduleFlush(); // the next batch
+    if (this.stream.length > 0 || !this.#replies.isEmpty || this.#afterNextCommit) this.#scheduleFlush(); // the next batch
+    waiter?.();
   }
 
   #registerCondition(): void {

@@ -7,6 +7,7 @@ import type { Config } from "../../../config/config.ts";
 import { ConfigError } from "../../../config/kinds.ts";
 import { monotonicMs } from "../../../io/clock.ts";
 import { DiskError, problemOf } from "../../../io/disk.ts";
+import { runBlocking } from "../../../io/files/sync-steps.ts";
 import type { Log } from "../../../io/serving/log.ts";
 import { StartError } from "../../../io/serving/start-error.ts";
 import { type AofManifest, nextBase, partsOf, withBase } from "../../../log/aof-manifest.ts";
@@ -156,7 +157,9 @@ export class NodeAof implements AppendOnly, NeededFiles {
     });
     config.onChange("aof-disable-auto-gc", () => {
       // In the other states, an RDB file may identify the files by their manifest: see `staleFingerprint`.
-      if (this.state === "on") files.removeHistory();
+      if (this.state !== "on") return;
+      this.rotation.finishNow();
+      runBlocking(files.removeHistorySteps());
     });
   }
 
@@ -366,8 +369,8 @@ export class NodeAof implements AppendOnly, NeededFiles {
 
   /** Postpones writes until a new base is durable. */
   #giveUpFiles(): void {
-    this.files.isLost = true;
     this.rewriter.abandon();
+    this.files.isLost = true;
     this.rotation.setState("waiting");
     this.scheduleRewrite();
     if (!this.parts.role.isReplica) this.#restoreForQueuedReplies();
@@ -453,9 +456,9 @@ export class NodeAof implements AppendOnly, NeededFiles {
     this.rotation.isInterrupted = false;
     if (this.state === "off") return;
     this.parts.changes.endUnit(); // inside a transaction, completes the part that was already logged
+    this.rewriter.abandon();
     this.rotation.setState("off");
     this.rewriter.isScheduled = false;
-    this.rewriter.abandon();
     this.writer.stop();
     this.rotation.closedFilesBytes = 0;
   }

@@ -161,7 +161,7 @@ export class BucketWriter {
   refill(): void {
     const { bucket, lease, state } = this.parts;
     void appendFence(bucket, lease.writer, state.end).catch(ignoreBucketError);
-    this.requestRewrite();
+    this.parts.aof.rewriter.isScheduled = true; // a running rewrite may have uploaded its base already
   }
 
   get infoFields(): readonly Field[] {

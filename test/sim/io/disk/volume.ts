@@ -52,6 +52,8 @@ export class Volume {
   canZeroTail = true;
   /** Called with the data that each fsync of a file has made durable. */
   onSynced: (writes: readonly Uint8Array[]) => void = () => {};
+  /** Number of fsyncs for which a process has waited without a time limit. */
+  blockingSyncCount = 0;
   readonly tree: Tree;
   readonly handles = new Set<Handle>();
   #killCount = 0;

@@ -38,8 +38,13 @@ test("creating appendonlydir syncs its parent directory", async () => {
 test("a new base file is kept if the manifest that lists it was renamed but could not be synced", async () => {
   const node = start(tempDir(scope));
   new Peer(node).mustChunk("SET a 1\r\nBGREWRITEAOF\r\n");
-  const { fsyncSync } = failingDirectorySync("EIO");
-  await withFs({ fsyncSync: fsyncSync! }, () => eventually(() => !node.aof.isRewriting).then(() => {}));
+  const manifest = (): string => readFileSync(node.aof.files.manifestPath, "latin1");
+  const fsync = (file: number, done: () => void): void =>
+    (manifest().includes(".2.base") ? failingDirectorySync("EIO").fsync! : realFs.fsync)(file, done);
+  await withFs({ fsync: fsync as typeof realFs.fsync }, async () => {
+    await eventually(() => !node.aof.isRewriting);
+  });
+  expect(manifest()).toContain(".2.base");
   expect(node.aof.rewriter.lastSucceeded).toBe(false);
   node.stop();
   expect(new Peer(start(node.directory)).ask("GET", "a")).toBe("$1\r\n1\r\n");

@@ -1,0 +1,88 @@
+// A node that serves clients waits for no fsync on a slow disk. The last test lists the exceptions.
+import { expect } from "bun:test";
+import type { Simulation } from "../../io/simulation.ts";
+import { Cluster } from "../cluster.ts";
+import { type Directives, Server } from "../server.ts";
+import { scenario, start, untilInfo } from "../steps.ts";
+
+const SLOW_MS = 40;
+
+/** Returns the number of blocking fsyncs of each server while `work` runs on slow disks. */
+async function countBlockingSyncs(
+  servers: readonly Server[],
+  work: () => Promise<unknown>,
+): Promise<number[]> {
+  for (const { volume } of servers) Object.assign(volume, { fsyncMs: SLOW_MS, blockingSyncCount: 0 });
+  await work();
+  return servers.map(({ volume }) => volume.blockingSyncCount);
+}
+
+/** Runs `work` while one client writes and another reads. Returns the latency of the slowest read. */
+async function underLoad(sim: Simulation, server: Server, work: () => Promise<unknown>): Promise<number> {
+  const [writer, reader] = [server.connect(), server.connect()];
+  let [isDone, slowestMs] = [false, 0];
+  await reader.must("GET", "other");
+  const repeat = async (request: () => Promise<unknown>): Promise<void> => {
+    for (; !isDone; await sim.sleep(2)) await request();
+  };
+  const read = async (): Promise<void> => {
+    const beganAtMs = sim.nowMs;
+    await reader.must("GET", "other");
+    slowestMs = Math.max(slowestMs, sim.nowMs - beganAtMs);
+  };
+  const clients = Promise.all([repeat(() => writer.must("INCR", "count")), repeat(read)]);
+  await work();
+  isDone = true;
+  await clients;
+  return slowestMs;
+}
+
+async function rewrite(sim: Simulation, server: Server): Promise<void> {
+  await server.must("BGREWRITEAOF");
+  await untilInfo(sim, server, "persistence", "aof_rewrite_in_progress", "0");
+  expect((await server.info("persistence"))["aof_last_bgrewrite_status"]).toBe("ok");
+}
+
+const CONFIGURATIONS: Readonly<Record<string, Directives>> = {
+  "no options": {},
+  "appendfsync everysec": { appendfsync: "everysec" },
+  "appendfsync no": { appendfsync: "no" },
+  "no-appendfsync-on-rewrite": { "no-appendfsync-on-rewrite": "yes" },
+};
+
+for (const [name, directives] of Object.entries(CONFIGURATIONS))
+  scenario(`with ${name}, reads do not wait for the fsyncs of rewrites and background saves`, async (sim) => {
+    const server = new Server(sim, 1, directives);
+    server.volume.fsyncMs = SLOW_MS;
+    await start(sim, server);
+    const work = async (): Promise<void> => {
+      await rewrite(sim, server);
+      await server.must("BGSAVE");
+      await untilInfo(sim, server, "persistence", "rdb_bgsave_in_progress", "0");
+      await server.must("CONFIG", "SET", "auto-aof-rewrite-min-size", 1, "auto-aof-rewrite-percentage", 1);
+      await untilInfo(sim, server, "persistence", "aof_rewrites", "3");
+    };
+    let slowestReadMs = 0;
+    const counts = await countBlockingSyncs([server], async () => {
+      slowestReadMs = await underLoad(sim, server, work);
+    });
+    expect(counts).toEqual([0]);
+    expect(slowestReadMs).toBeLessThan(SLOW_MS / 2);
+  });
+
+scenario("a rewrite with cluster-write-acks blocks neither a master nor its replica", async (sim) => {
+  const cluster = await Cluster.start(sim, {
+    replicas: 1,
+    directives: { "cluster-write-acks": 1, appendonly: "yes", "cluster-node-timeout": 5000 },
+  });
+  const shard = cluster.shardOf(
+    (await cluster.ownerOf(Number(await cluster.servers[0]!.must("CLUSTER", "KEYSLOT", "count"))))!,
+  );
+  await sim.until("the replica is in sync", () => shard[1]!.isAnnounced);
+  await sim.sleep(3000);
+  const work = async (): Promise<void> => {
+    for (const server of shard)
+      await Promise.all([rewrite(sim, server), shard[0]!.connect().must("INCR", "count")]);
+  };
+  expect(await countBlockingSyncs(shard, work)).toEqual([0, 0]);
+});
