@@ -26,6 +26,11 @@ export interface Scripting {
   flush(): void;
   /** Stops the running script. Throws a ReplyError if none is running or it cannot be killed. */
   kill(): void;
+  /**
+   * Calls `send` now, or at the end of a running script that has written. Such a script may be suspended, and
+   * its writes are not logged until it ends. A deferred message counts towards `lua-write-limit`.
+   */
+  sendAfterWrites(sizeBytes: number, send: () => void): void;
 }
 
 /** How FUNCTION RESTORE treats the existing libraries. */

@@ -1,5 +1,6 @@
 // Handlers for the Pub/Sub commands.
 import { databaseOfChannel } from "../../acl/databases.ts";
+import type { ClusterRequest } from "../../cluster/requests/request.ts";
 import type { Args } from "../../engine/args.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { SSUBSCRIBE_IN_EXEC, subcommandSyntaxError } from "../../resp/errors.ts";
@@ -67,6 +68,14 @@ export const unsubscribe = unsubscribeFrom("channel", "unsubscribe");
 export const punsubscribe = unsubscribeFrom("pattern", "punsubscribe");
 export const sunsubscribe = unsubscribeFrom("shard", "sunsubscribe");
 
+/** The message of a transaction or a script may reveal its writes, so the bus sends it only after the AOF has them. */
+function publishAfterWrites({ server }: Context, request: ClusterRequest & { type: "publish" }): void {
+  server.scripting.sendAfterWrites(request.channel.length + request.payload.length, () => {
+    server.cluster!.busOutput.awaitWrites();
+    server.cluster!.ask(request);
+  });
+}
+
 /**
  * Creates the handler for PUBLISH or SPUBLISH. In cluster mode the message reaches other nodes, including
  * replicas, over the cluster bus. Otherwise the request is propagated to the replicas.
@@ -81,8 +90,9 @@ const publishTo =
     else if (cluster.state.nodes.size > 1) {
       const [channel, payload] = [args.bytes(1), args.bytes(2)];
       const slot = kind === "shard" && ctx.keys.pinned.isOn ? ctx.keys.slotOf(channel) : undefined;
-      if (ctx.client.isExecuting) cluster.busOutput.awaitWrites();
-      cluster.ask({ type: "publish", shard: kind === "shard", slot, channel, payload });
+      const request = { type: "publish", shard: kind === "shard", slot, channel, payload } as const;
+      if (ctx.client.isExecuting) publishAfterWrites(ctx, request);
+      else cluster.ask(request);
     }
     reply.integer(count);
   };

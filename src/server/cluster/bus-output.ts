@@ -1,5 +1,6 @@
 // Passes the bus's output through the reply barrier. A message that a transaction or a script publishes may reveal a write,
 // so it must not reach another node before the AOF has that write. Later output stays behind it, because a link is ordered.
+// Heartbeats must not wait for a suspended script, so a script's messages arrive here only when it ends.
 // The bus never waits for replicas: only its own messages can replace a missing one.
 import type { Outlet, OutputBuffer } from "../../io/output/gathered-output.ts";
 import { writeBatch } from "../../io/output/write-batch.ts";

@@ -237,6 +237,14 @@ export class Clients implements ClientHost {
     client.output.waitsForAcks = !client.fillsSlots;
   }
 
+  /** Closes the clients whose pushes wait for the end of a suspended script, or for the end of its last slice. */
+  closeRecipientsOfUnit(reason: string): void {
+    const { awaitsUnit } = this.parts.replyBarrier;
+    for (const client of this.#all.values())
+      if (client.pushes.length > 0 || (awaitsUnit && client.output.subscriptions !== undefined))
+        client.close(reason);
+  }
+
   closeAll(): void {
     for (const client of this.#all.values()) {
       if (client.isPostponedByNode) client.finish(); // or its request could still run

@@ -234,8 +234,8 @@ export function createExecution(lower: LowerLayers): ExecutionLayer {
 
 function createScripts(lower: LowerLayers): Scripts {
   const { args, config, links, log, memory, rdb, replies, reply, requests } = lower.base;
-  const { role, stats, status, table } = lower.base;
-  const { logs } = lower.connections;
+  const { conditions, role, stats, status, table } = lower.base;
+  const { clients, logs } = lower.connections;
   const { acl } = lower.access;
   const { changes, frame, pauses } = lower.writes;
   const { blockedClients } = lower.pubsub;
@@ -246,6 +246,8 @@ function createScripts(lower: LowerLayers): Scripts {
     args,
     blockedClients,
     changes,
+    clients,
+    conditions,
     config,
     frame,
     log,

@@ -169,6 +169,10 @@ export class ScriptCalls {
     this.runner.timer.stop();
   }
 
+  countTowardsWriteLimit(byteCount: number): void {
+    this.#maxWrittenBytes -= byteCount;
+  }
+
   get isOverWriteLimit(): boolean {
     return this.#writtenBytes > this.#maxWrittenBytes;
   }

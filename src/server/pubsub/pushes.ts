@@ -107,6 +107,9 @@ export class Pushes {
     const client = this.#running;
     if (client === undefined) return;
     this.#running = undefined;
+    // A request that ends inside a unit is a suspended script.
+    if (this.#before.length + this.#after.length > 0 && this.changes.isInsideUnit)
+      this.barrier.awaitUnit(client.output);
     if (this.#before.length > 0) this.#insert(client, this.#before);
     if (this.#after.length > 0) this.#append(client, this.#after);
     this.flushIfNeeded();

@@ -38,6 +38,8 @@ const KEYS_AT = 3;
 const OVER_WRITE_LIMIT = {
   error: "ERR Script aborted: its writes exceed lua-write-limit. Its earlier writes stay",
 };
+/** The memory of a deferred message, without its text. */
+const MESSAGE_BYTES = 256;
 const OVER_LOAD_LIMIT = new ReplyError("OOM the loaded Lua code would exceed lua-load-limit");
 
 /** The interpreter for scripts, or the one for functions. */
@@ -69,6 +71,8 @@ interface ScriptingParts extends Parts<
   | "changes"
   | "frame"
   | "blockedClients"
+  | "clients"
+  | "conditions"
 > {
   readonly longScripts: LongScripts;
 }
@@ -92,6 +96,8 @@ export class NodeScripting implements Scripting, ScriptHost {
   #isOverWriteLimit = false;
   /** True if the running script is a whole request of a bound connection. */
   #marksError = false;
+  /** See `sendAfterWrites`. */
+  readonly #deferredSends: (() => void)[] = [];
 
   constructor(private readonly parts: ScriptingParts) {
     const { requests, replies, args, reply, config, stats } = parts;
@@ -181,6 +187,12 @@ export class NodeScripting implements Scripting, ScriptHost {
     this.parts.longScripts.whenIdle(work);
   }
 
+  sendAfterWrites(sizeBytes: number, send: () => void): void {
+    if (!this.isRunning || !this.parts.changes.isInsideUnit) return send();
+    this.calls.countTowardsWriteLimit(MESSAGE_BYTES + sizeBytes);
+    this.#deferredSends.push(send);
+  }
+
   checkProgress(canSuspend: boolean): Verdict {
     if (this.isRunning) this.calls.excludeScriptTime();
     if (this.#isOverWriteLimit) return OVER_WRITE_LIMIT; // the script has caught the error of a call
@@ -263,7 +275,12 @@ export class NodeScripting implements Scripting, ScriptHost {
     if (stop === SUSPENDED) {
       changes.suspendUnit();
       calls.keepRoutes();
-    } else if (this.#excludedReaders.length > 0) this.#excludedReaders = [];
+      return;
+    }
+    if (this.#excludedReaders.length > 0) this.#excludedReaders = [];
+    if (this.#deferredSends.length === 0) return;
+    const sends = this.#deferredSends.splice(0);
+    if (!this.parts.longScripts.wasDemotedAfterWrite) for (const send of sends) send();
   }
 
   /** Counts the current request as failed. Its error reply has already been counted. */
@@ -276,7 +293,7 @@ export class NodeScripting implements Scripting, ScriptHost {
 
   /** Runs a slice of a suspended script. After the last slice, replies to the client and returns true. */
   #resumeSlice(client: ClientConnection, engine: Engine<never>, name: string): boolean {
-    const { changes, frame, blockedClients } = this.parts;
+    const { blockedClients, changes, clients, conditions, frame, longScripts } = this.parts;
     const { calls, protocol } = this;
     calls.resume(client);
     this.protocol = protocol;
@@ -289,8 +306,11 @@ export class NodeScripting implements Scripting, ScriptHost {
     frame.flushLog();
     client.recordLogOffsets(this.parts.logs);
     client.scriptKeys = undefined;
+    // In both states, the reply barrier no longer waits for replicas.
+    if (longScripts.wasDemotedAfterWrite || (this.hasPartialWrites && conditions.areKeysUnavailable.value))
+      clients.closeRecipientsOfUnit("its output reveals the writes of a script, which may be lost");
     // The full sync from the new master will discard the script's writes, so they must not be acknowledged.
-    if (this.parts.longScripts.wasDemotedAfterWrite) blockedClients.unblockForRoleChange(client);
+    if (longScripts.wasDemotedAfterWrite) blockedClients.unblockForRoleChange(client);
     else
       blockedClients.unblockWithReply(client, () => {
         const failure = stop ?? this.#reply(engine);
