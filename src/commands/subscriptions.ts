@@ -46,8 +46,9 @@ export interface PubSub {
    * Delivers the message of a PUBLISH or SPUBLISH request to the subscribers on this node.
    * @returns the number of deliveries. A client counts once for the channel and once for each matching
    * pattern.
+   * @param mayRevealWrite true in a transaction or a script. The message then waits for `cluster-write-acks`.
    */
-  publishRequest(kind: "channel" | "shard", args: Args): number;
+  publishRequest(kind: "channel" | "shard", args: Args, mayRevealWrite: boolean): number;
   /** Returns the channels or patterns that have subscribers. */
   names(kind: SubscriptionKind): Iterable<string>;
   subscriberCount(kind: SubscriptionKind, name: string): number;

@@ -85,7 +85,7 @@ const publishTo =
   (ctx, args, reply) => {
     const { bindings, cluster, pubsub } = ctx.server;
     if (ctx.client.boundDatabase !== 0) bindings.pipelines.checkMessage(ctx.client);
-    const count = pubsub.publishRequest(kind, args);
+    const count = pubsub.publishRequest(kind, args, ctx.client.isExecuting);
     if (cluster === undefined) ctx.relay();
     else if (cluster.state.nodes.size > 1) {
       const [channel, payload] = [args.bytes(1), args.bytes(2)];

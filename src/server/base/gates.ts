@@ -83,6 +83,9 @@ const DERIVED_GATES: readonly (readonly [gate: number, isClosed: (conditions: Co
   [NEEDS_DISK, (c) => c.isStoppedBySaveError || (c.aofError ?? c.bucketError.value) !== undefined],
 ];
 
+/** These commands return stored data, although they are neither reads nor writes. */
+const DATA_COMMANDS = new Set(["function|list", "function|dump", "cluster|getkeysinslot"]);
+
 const REPLICATED_FLAGS = flagBit.write | flagBit.may_replicate;
 
 /** The verdict that a request must wait and be processed again later. */
@@ -128,6 +131,7 @@ export class Gates {
     return (
       needsOf(flags) |
       (mayCountSubscribers || fullName === "client|setinfo" ? NEEDS_SUBSCRIBERS : 0) |
+      (DATA_COMMANDS.has(fullName) ? NEEDS_ACKS : 0) |
       (fullName === "watch" ? NEEDS_NO_HANDOVER : 0) |
       (command.replicaFeature !== undefined || (flags & MODULE_WRITE) === MODULE_WRITE
         ? NEEDS_CAPABLE_REPLICAS

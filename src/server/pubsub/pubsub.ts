@@ -96,6 +96,8 @@ export class NodePubSub implements PubSub {
   clientCount = 0;
   /** Upward links. */
   cluster: PubSubCluster | undefined;
+  /** True while a message of a transaction or a script is delivered. */
+  #mayRevealWrite = false;
   slotStats!: { published(slot: number, bytes: number): void };
   /** Emitted with 1 for the first subscriber of a name, and with -1 when the last one has left. */
   readonly namesChanged = new Emitter<[kind: SubscriptionKind, name: string, change: 1 | -1]>();
@@ -192,11 +194,13 @@ export class NodePubSub implements PubSub {
     this.#numbered = undefined;
   }
 
-  publishRequest(kind: "channel" | "shard", args: Args): number {
+  publishRequest(kind: "channel" | "shard", args: Args, mayRevealWrite: boolean): number {
     if (!this.#hasSubscriptions(kind)) return 0;
     const name = this.#channelNames.read(args, 1);
     const patterns = this.#matching(kind, args.buffer, args.ptr(1), args.length(1));
+    this.#mayRevealWrite = mayRevealWrite;
     const count = this.#publish(kind, name, patterns, args.buffer, args.ptr(2), args.length(2), "here");
+    this.#mayRevealWrite = false;
     if (count + this.patternCount > MAX_QUICK_FAN_OUT) this.parts.memory.setU32(STATE_FOUND_LARGE, 1);
     return count;
   }
@@ -337,11 +341,12 @@ export class NodePubSub implements PubSub {
     let otherFrom = -1;
     let otherTo = -1;
     const numbered = this.#numbered;
-    const needsAcks = this.parts.replyBarrier.acks.hasCondition && channel.startsWith("__key");
+    const needsAcks =
+      this.parts.replyBarrier.acks.hasCondition && (this.#mayRevealWrite || channel.startsWith("__key"));
     for (const client of subscribers) {
       if (numbered !== undefined && this.#isPast(client, numbered)) continue;
       if (!client.user.canReceiveMessage(channel)) continue;
-      if (needsAcks) this.parts.clients.requireAcksFor(client); // a keyspace notification reveals a write
+      if (needsAcks) this.parts.clients.requireAcksFor(client);
       if (protocol === undefined) {
         protocol = client.protocol;
         from = this.#message.write(typeByte(protocol), head);

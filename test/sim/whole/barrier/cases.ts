@@ -35,7 +35,13 @@ export interface Case {
   readonly needsDatabases?: boolean;
 }
 
-export function argumentsOf(request: Request, prefix: string): Argument[] {
+export function pipelineOf(requests: readonly Request[], prefix: string): Argument[][] {
+  return requests
+    .flatMap((request): Request[] => (typeof request === "string" ? request.split("; ") : [request]))
+    .map((request) => argumentsOf(request, prefix));
+}
+
+function argumentsOf(request: Request, prefix: string): Argument[] {
   const words = typeof request === "string" ? request.split(" ") : request;
   const name = prefix.replaceAll(/\W/g, "");
   return words.map((word) =>
@@ -311,8 +317,7 @@ export const CASES: readonly Case[] = [
     name: "a replaced function",
     setup: [library("old")],
     change: [library("new")],
-    // FUNCTION LIST waits for replicas only on a connection that has used a key.
-    reads: ["FCALL % 0", "FCALL_RO % 1 @a", "EXISTS @a; FUNCTION LIST LIBRARYNAME % WITHCODE"],
+    reads: ["FCALL % 0", "FCALL_RO % 1 @a", "FUNCTION LIST LIBRARYNAME % WITHCODE", "FUNCTION DUMP"],
     isUnwrapped: true,
   },
   {

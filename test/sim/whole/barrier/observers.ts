@@ -27,7 +27,6 @@ export async function observe(
   const client = master.connect();
   switch (observer) {
     case "a subscriber":
-      await client.must("EXISTS", TAG); // messages wait for replicas only on a connection that has used a key
       await client.must("PSUBSCRIBE", `${TAG}*`);
       return [client];
     case "a subscriber of keyspace notifications":

@@ -2,11 +2,11 @@
 // after them, each on its own connection. No model of the commands is needed. A reply that arrives while only
 // the first N changes are on disk must equal the reply that the same read got after N changes.
 import { isDeepStrictEqual } from "node:util";
-import { type Argument, type Plain, printRequest } from "../../../support/resp.ts";
+import { type Plain, printRequest } from "../../../support/resp.ts";
 import type { Counts } from "../chaos/run.ts";
 import { type Connection, NO_REPLY } from "../connection.ts";
 import type { Server } from "../server.ts";
-import { argumentsOf, type Case, KEYSPACE_READS, type Request } from "./cases.ts";
+import { type Case, KEYSPACE_READS, pipelineOf } from "./cases.ts";
 import { CommitPoint } from "./commit-point.ts";
 import { observe, type Observer } from "./observers.ts";
 import { Leak, TAG, type Testbed } from "./testbed.ts";
@@ -231,12 +231,6 @@ export class Round {
       this.#count("changedReplies");
     }
   }
-}
-
-function pipelineOf(requests: readonly Request[], prefix: string): Argument[][] {
-  return requests
-    .flatMap((request): Request[] => (typeof request === "string" ? request.split("; ") : [request]))
-    .map((request) => argumentsOf(request, prefix));
 }
 
 function isAbout({ of, prefix }: Change, observer: Observer, push: Plain): boolean {
