@@ -16,7 +16,7 @@ export const NEEDS_DISK = 512;
 export const NEEDS_EVICTION = 4096;
 /**
  * Needed by every command that uses keys. Also closed for a single client until its first such command, if
- * `cluster-write-acks` is set.
+ * `cluster-write-acks` is set, and for all clients while the AOF cannot be written.
  */
 export const NEEDS_ACKS = 65536;
 
@@ -78,7 +78,7 @@ const DERIVED_GATES: readonly (readonly [gate: number, isClosed: (conditions: Co
   [NEEDS_MEMORY | NEEDS_EVICTION, (c) => c.isMemoryLimited],
   [NEEDS_WRITABLE, (c) => c.isReadOnlyReplica || c.hasTooFewReplicas],
   [NEEDS_FRESH, (c) => c.isStale],
-  [NEEDS_ACKS, (c) => c.areKeysUnavailable.value || c.awaitsFullSync],
+  [NEEDS_ACKS, (c) => c.areKeysUnavailable.value || c.awaitsFullSync || c.aofWriteError.value !== undefined],
   [NEEDS_LOADED, (c) => c.isLoading],
   [NEEDS_DISK, (c) => c.isStoppedBySaveError || (c.aofError ?? c.bucketError.value) !== undefined],
 ];

@@ -49,6 +49,7 @@ export function createConnections({ base }: { readonly base: BaseLayer }): Conne
 
   links.declare(clients, "frame", "dispatcher", "bus");
   links.declare(generations, "frame");
+  links.declare(replyBarrier.aof, "isFailing");
   links.declare(logs, "aof");
   return { users, generations, replyBarrier, clients, output, logs, ports, tls, tlsPorts };
 }

@@ -52,6 +52,8 @@ export class ReplyQueue implements OutputBuffer {
   count = 0;
   /** The last connection whose output has passed the condition without waiting. The owner may reset it. */
   lastPassed: Outlet | undefined;
+  /** Upward link. While it returns true, a release commits no generation (execution/unlogged-reads.ts). */
+  isFailing = (): boolean => false;
   #condition: ReplyCondition | undefined;
   #unsealed = new Batch();
   readonly #sealed: Batch[] = [];
@@ -154,7 +156,7 @@ export class ReplyQueue implements OutputBuffer {
     // An empty batch only commits its generation, and a stalled queue must not collect such batches.
     if (batch.count === 0 && this.#sealed.length > 0) return;
     batch.requiredOffset = requiredOffset;
-    batch.generation = this.generations?.seal() ?? -Infinity;
+    batch.generation = this.isFailing() ? this.#committed : (this.generations?.seal() ?? -Infinity);
     this.#sealed.push(batch);
     this.#unsealed = new Batch();
   }

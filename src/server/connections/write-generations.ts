@@ -65,6 +65,16 @@ export class WriteGenerations {
     this.engine.wasm.noteKeyspaceChange();
   }
 
+  /** Returns the newest generation that the lookups of `read` reveal. The running batch does not depend on them. */
+  revealedByLookup(read: () => void): number {
+    const batchAge = this.engine.u32[REVEALED_AGE]!;
+    this.engine.wasm.beginRevealing();
+    read();
+    const age = this.engine.u32[REVEALED_AGE]!;
+    this.engine.u32[REVEALED_AGE] = batchAge;
+    return this.#current - age;
+  }
+
   /** Returns the newest generation that a client's next output may reveal. */
   revealedBy(output: OutputBuffer): number {
     return output === this.#running ? this.#current - this.engine.u32[REVEALED_AGE]! : this.#current;

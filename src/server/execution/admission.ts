@@ -40,6 +40,7 @@ import type { Preparations } from "./preparation/preparations.ts";
 import type { RouteRejection, Router } from "./router.ts";
 import type { SteppedRestores } from "./stepped-restores.ts";
 import type { NodeTransactions } from "./transactions.ts";
+import { mayRevealUnlogged } from "./unlogged-reads.ts";
 import type { Parts } from "./parts.ts";
 
 /** The verdict that the request is being prepared incrementally and will run afterwards. */
@@ -67,7 +68,10 @@ interface AdmissionParts extends Parts<
   | "config"
   | "conditions"
   | "databaseScope"
+  | "generations"
   | "keys"
+  | "memory"
+  | "replyBarrier"
   | "clients"
   | "eviction"
   | "memoryCeiling"
@@ -132,6 +136,8 @@ export class Admission {
       return errors.OUT_OF_MEMORY;
     const diskError = this.#diskError(closed, id);
     if (diskError !== undefined) return diskError;
+    if ((closed & NEEDS_ACKS) !== 0 && mayRevealUnlogged(this.parts, id, client))
+      return errors.aofMisconf(conditions.aofError!);
     if ((closed & NEEDS_WRITABLE) !== 0 && conditions.isReadOnlyReplica && !this.#goesToMasters(id))
       return errors.READ_ONLY_REPLICA;
     if (this.#lacksReplicas(closed) && !client.fillsSlots) return errors.NO_REPLICAS;

@@ -275,7 +275,7 @@ function createChecks(
   const { args, conditions, config, databaseScope, gates, keys, links, memory, rdb, requests, table } =
     lower.base;
   const { status } = lower.base;
-  const { clients, logs } = lower.connections;
+  const { clients, generations, logs, replyBarrier } = lower.connections;
   const { changes, eviction, memoryCeiling, feed, frame } = lower.writes;
   const { tracking } = lower.pubsub;
 
@@ -317,8 +317,11 @@ function createChecks(
     databaseScope,
     eviction,
     faults,
+    generations,
+    memory,
     memoryCeiling,
     preparations,
+    replyBarrier,
     restores,
     router,
     scripting,

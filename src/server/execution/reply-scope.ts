@@ -16,3 +16,9 @@ export function replyScopeOf({ command, group }: Row): number {
   if (flags.includes("readonly")) return namesItsKeys ? REVEALS_KEYS : REVEALS_ALL;
   return group === "connection" || group === "transactions" ? REVEALS_KEYS : REVEALS_ALL;
 }
+
+/** Returns true if a request's arguments name all keys that its reply may reveal, apart from linked keys. */
+export function namesRevealedKeys(row: Row): boolean {
+  const { keys = [], runs } = row.command;
+  return replyScopeOf(row) === REVEALS_KEYS && runs === undefined && keys.every(({ find }) => find !== "unknown");
+}

@@ -145,6 +145,8 @@ export function createPersistence(lower: LowerLayers): PersistenceLayer {
 
   links.connect(aof.rewriter, "rdbSaves", persistence);
   links.connect(logs, "aof", aof);
+  const isFailing = (): boolean => conditions.aofWriteError.value !== undefined && aof.waitingBytes > 0;
+  links.connect(replyBarrier.aof, "isFailing", isFailing);
   links.connect(blocking, "snapshots", snapshots);
   links.connect(admission, "snapshots", snapshots);
   links.connect(preparations, "slotFlushes", slotFlushes);

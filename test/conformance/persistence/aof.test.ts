@@ -251,8 +251,11 @@ describe("when the disk is full", () => {
     expect(await same(pair, "SET", "a", 2)).toBe(
       "-MISCONF Errors writing to the AOF file: No space left on device\r\n",
     );
-    for (const request of [["GET", "a"], ["PING"], ["DEL", "a"]]) await same(pair, ...request);
+    for (const request of [["PING"], ["DEL", "a"]]) await same(pair, ...request);
+    // redis-server returns the value that its AOF lacks, and a kill would then undo that write.
+    expect(await pair[1]!.ask("GET", "a")).toStartWith("-MISCONF");
     await same(pair, "CONFIG", "SET", "appendonly", "no");
+    await same(pair, "GET", "a");
     await same(pair, "SET", "a", 3);
   });
 
