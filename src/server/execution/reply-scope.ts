@@ -14,11 +14,15 @@ export function replyScopeOf({ command, group }: Row): number {
   const namesItsKeys = usesDatabase !== true && keys.some((spec) => !spec.flags.includes("not_key"));
   if (flags.includes("write")) return namesItsKeys ? REVEALS_ALL : CHANGES_ALL;
   if (flags.includes("readonly")) return namesItsKeys ? REVEALS_KEYS : REVEALS_ALL;
+  // ASKING, READONLY and READWRITE change only the connection.
+  if (group === "cluster" && flags.includes("fast")) return REVEALS_KEYS;
   return group === "connection" || group === "transactions" ? REVEALS_KEYS : REVEALS_ALL;
 }
 
 /** Returns true if a request's arguments name all keys that its reply may reveal, apart from linked keys. */
 export function namesRevealedKeys(row: Row): boolean {
   const { keys = [], runs } = row.command;
-  return replyScopeOf(row) === REVEALS_KEYS && runs === undefined && keys.every(({ find }) => find !== "unknown");
+  return (
+    replyScopeOf(row) === REVEALS_KEYS && runs === undefined && keys.every(({ find }) => find !== "unknown")
+  );
 }

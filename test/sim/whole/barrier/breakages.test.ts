@@ -2,10 +2,12 @@
 // forgets one kind of dependency.
 import { expect, spyOn, test } from "bun:test";
 import { READ_ONLY, STATE_GENERATION } from "../../../../assembly/abi.ts";
-import { ClientOutput } from "../../../../src/server/connections/reply-barrier.ts";
+import { ClientOutput, ReplyQueue } from "../../../../src/server/connections/reply-barrier.ts";
 import { CommandRunner } from "../../../../src/server/execution/command-runner.ts";
 import { DirectCalls } from "../../../../src/server/execution/scripting/direct-calls.ts";
 import type { Node } from "../../../../src/server/node.ts";
+import { MasterStream } from "../../../../src/server/replication/master-stream.ts";
+import { ReplicaLink } from "../../../../src/server/replication/replica-link.ts";
 import { ActiveExpiry } from "../../../../src/server/writes/active-expiry.ts";
 import { pickSeed } from "../../../support/random.ts";
 import { simulate } from "../../io/simulation.ts";
@@ -13,7 +15,7 @@ import { prepareRounds } from "./cases-run.ts";
 import { CASES } from "./cases.ts";
 import type { Observer } from "./observers.ts";
 import { Round } from "./round.ts";
-import { type Deployment, Leak, startTestbed, type Testbed } from "./testbed.ts";
+import { type Deployment, Leak, REPLICA_DEPLOYMENTS, startTestbed, type Testbed } from "./testbed.ts";
 import { runVersions } from "./versions.ts";
 
 type Method = (...args: never[]) => unknown;
@@ -89,6 +91,8 @@ interface Breakage {
   /** The name of a case that must expose it. */
   readonly exposedBy: string;
   readonly observer?: Observer;
+  /** Default: a single server. */
+  readonly deployment?: Deployment;
   readonly apply: (node: Node) => Disposable;
 }
 
@@ -160,6 +164,26 @@ const BREAKAGES: readonly Breakage[] = [
     apply: sendPushesAtOnce,
   },
   { name: "a served client waits for no write", exposedBy: "a stream entry", apply: sendPushesAtOnce },
+  ...REPLICA_DEPLOYMENTS.map((deployment) => ({
+    name: `${deployment} does not record its master's writes`,
+    exposedBy: "an overwritten string",
+    deployment,
+    apply: (node: Node) => {
+      const stack = new DisposableStack();
+      for (const method of ["read", "apply"] as const)
+        stack.use(wrap(MasterStream.prototype, method, (call) => unrecorded(node, call)));
+      return stack;
+    },
+  })),
+  ...(["a subscriber", "a subscriber of keyspace notifications", "a tracking client"] as const).map(
+    (observer) => ({
+      name: `a replica's output to ${observer} waits for no write`,
+      exposedBy: observer === "a subscriber" ? "a transaction that publishes" : "an overwritten string",
+      observer,
+      deployment: "a standalone replica" as const,
+      apply: sendPushesAtOnce,
+    }),
+  ),
 ];
 
 /** Returns what ends a simulation in which `check` runs on a broken node. */
@@ -172,7 +196,7 @@ function failureOf(
   try {
     simulate(pickSeed(), async (sim) => {
       const bed = await startTestbed(sim, deployment);
-      stack.use(apply(bed.master.node!));
+      stack.use(apply(bed.reader.node!));
       await check(bed);
     });
     return undefined;
@@ -181,11 +205,11 @@ function failureOf(
   }
 }
 
-for (const { name, exposedBy, observer, apply } of BREAKAGES)
+for (const { name, exposedBy, observer, deployment = "a single server", apply } of BREAKAGES)
   test(`the checker finds a leak if ${name}`, () => {
     const cases = [{ ...CASES.find((each) => each.name === exposedBy)!, isUnwrapped: true }];
-    const failure = failureOf("a single server", apply, async (bed) => {
-      await prepareRounds(bed);
+    const failure = failureOf(deployment, apply, async (bed) => {
+      await prepareRounds(bed, bed.inSync);
       await new Round(bed, 1, cases, observer === undefined ? [] : [observer], {}).run();
     });
     expect(failure).toBeInstanceOf(Leak);
@@ -197,6 +221,24 @@ test("the checker finds a leak if replies do not wait for the replica", () => {
   const failure = failureOf("a cluster with cluster-write-acks 1", apply, async (bed) => {
     await runVersions(bed, {});
   });
+  expect(failure).toBeInstanceOf(Leak);
+});
+
+test("the checker finds a leak if a replica's replies do not wait for its disk", () => {
+  const apply: Breakage["apply"] = ({ layers }) =>
+    wrap(layers.connections.generations, "revealedBy", () => 0);
+  expect(
+    failureOf("a replica in a cluster", apply, (bed) => runVersions(bed, {}, [0.02, 20])),
+  ).toBeInstanceOf(Leak);
+});
+
+test("the checker finds a leak if a master's stream does not wait for its disk", () => {
+  const apply = (): Disposable =>
+    wrap(ReplicaLink.prototype, "pump", (call) => {
+      using _ = spyOn(ReplyQueue.prototype, "passes").mockReturnValue(true);
+      return call();
+    });
+  const failure = failureOf("a standalone replica", apply, (bed) => runVersions(bed, {}, [20, 0.02]));
   expect(failure).toBeInstanceOf(Leak);
 });
 

@@ -23,7 +23,12 @@ export interface Case {
   /** Requests that are sent only after the change, and whose replies depend on it. Most would write before it. */
   readonly dependents?: readonly Request[];
   /** A client sends `before` ahead of the change, and `after` behind it. The last reply depends on the change. */
-  readonly waiter?: { readonly before: Request; readonly after?: readonly Request[] };
+  readonly waiter?: {
+    readonly before: Request;
+    readonly after?: readonly Request[];
+    /** A replica's client can send these requests too. */
+    readonly isRead?: boolean;
+  };
   /** Observers that always join. The seed chooses the others. */
   readonly observers?: readonly Observer[];
   /** MONITOR shows the request before it has changed anything, because it first asks other nodes. */
@@ -64,8 +69,9 @@ const library = (result: string): Request => [
   `#!lua name=%\nredis.register_function{function_name='%', callback=function() return '${result}' end, flags={'no-writes'}}`,
 ];
 
-function passTtl({ sim, inSync }: Testbed): void {
-  for (const { host } of inSync) sim.stepClock(host, TTL_S * 1000);
+/** A checked replica keeps its time. It would hide the key by its own clock, which reveals no write. */
+function passTtl({ sim, master, reader, inSync }: Testbed): void {
+  for (const { host } of reader === master ? inSync : [master]) sim.stepClock(host, TTL_S * 1000);
 }
 
 async function expireActively(bed: Testbed): Promise<void> {
@@ -251,7 +257,7 @@ export const CASES: readonly Case[] = [
     change: ["XADD @a 1-1 field 1"],
     reads: ["XLEN @a", "XREAD STREAMS @b @a 0 0"],
     dependents: ["XADD @a 1-1 field 1"],
-    waiter: { before: "XREAD BLOCK 0 STREAMS @a $" },
+    waiter: { before: "XREAD BLOCK 0 STREAMS @a $", isRead: true },
   },
   {
     name: "a delivery to a consumer group",
@@ -276,7 +282,7 @@ export const CASES: readonly Case[] = [
     name: "a watched key",
     change: ["SET @a 1"],
     reads: ["GET @a"],
-    waiter: { before: "WATCH @a", after: ["MULTI", "PING", "EXEC"] },
+    waiter: { before: "WATCH @a", after: ["MULTI", "PING", "EXEC"], isRead: true },
   },
   {
     name: "a transaction that publishes",

@@ -90,7 +90,10 @@ scenario("a replica with a full disk refuses the reads of keys that its AOF lack
   fillDisk(replica);
   await master.must("SET", "key", "new");
   await untilInfo(sim, replica, "persistence", "aof_last_write_status", "err");
-  expect([await replica.call("GET", "key"), await replica.call("GET", "other")]).toEqual([`-${MISCONF}`, "old"]);
+  expect([await replica.call("GET", "key"), await replica.call("GET", "other")]).toEqual([
+    `-${MISCONF}`,
+    "old",
+  ]);
   await freeDisk(sim, replica);
   expect(await replica.call("GET", "key")).toBe("new");
 });

@@ -1,7 +1,7 @@
 // Clients that receive output without a request: subscribers, tracking clients and MONITOR.
 import type { Argument } from "../../../support/resp.ts";
 import type { Connection } from "../connection.ts";
-import { TAG, type Testbed } from "./testbed.ts";
+import { connectReader, TAG, type Testbed } from "./testbed.ts";
 
 export const OBSERVERS = [
   "a subscriber",
@@ -19,12 +19,8 @@ type Requests = readonly (readonly Argument[])[];
  * Connects an observer. Returns the connection that receives the output, followed by any other that it needs.
  * @param reads the requests whose keys a tracking client caches
  */
-export async function observe(
-  { master }: Testbed,
-  observer: Observer,
-  reads: Requests,
-): Promise<Connection[]> {
-  const client = master.connect();
+export async function observe(bed: Testbed, observer: Observer, reads: Requests): Promise<Connection[]> {
+  const client = connectReader(bed);
   switch (observer) {
     case "a subscriber":
       await client.must("PSUBSCRIBE", `${TAG}*`);
@@ -43,7 +39,7 @@ export async function observe(
       await client.must("CLIENT", "TRACKING", "ON", "BCAST");
       return [client];
     case "the target of a tracking redirect": {
-      const reader = master.connect();
+      const reader = connectReader(bed);
       await reader.must("CLIENT", "TRACKING", "ON", "REDIRECT", Number(await client.must("CLIENT", "ID")));
       await client.must("SUBSCRIBE", "__redis__:invalidate");
       void (await reader.pipeline(reads));

@@ -9,7 +9,7 @@ import type { Server } from "../server.ts";
 import { type Case, KEYSPACE_READS, pipelineOf } from "./cases.ts";
 import { CommitPoint } from "./commit-point.ts";
 import { observe, type Observer } from "./observers.ts";
-import { Leak, TAG, type Testbed } from "./testbed.ts";
+import { connectReader, Leak, TAG, type Testbed } from "./testbed.ts";
 import { type Pipeline, UNTOUCHED, WRAPPERS } from "./wrappers.ts";
 
 /** A request has reached the node and has run after this time. */
@@ -36,6 +36,7 @@ interface Change {
   readonly of: Case;
   readonly prefix: string;
   point?: CommitPoint;
+  masterPoint?: CommitPoint;
   waiter?: Connection;
 }
 
@@ -101,8 +102,12 @@ export class Round {
     return this.#changes.filter(({ point }) => point?.isSynced === true).length;
   }
 
+  get #isOnReplica(): boolean {
+    return this.bed.reader !== this.bed.master;
+  }
+
   #connect(server = this.bed.master): Connection {
-    this.#connections.push(server.connect());
+    this.#connections.push(server === this.bed.reader ? connectReader(this.bed) : server.connect());
     return this.#connections.at(-1)!;
   }
 
@@ -119,6 +124,10 @@ export class Round {
       ["SET", UNTOUCHED, 1],
       ...this.#changes.flatMap(({ of, prefix }) => pipelineOf([...(of.setup ?? []), "SELECT 0"], prefix)),
     ]);
+    if (this.#isOnReplica) {
+      await client.must("WAITAOF", 0, 1, 0);
+      await this.bed.reader.must("CONFIG", "SET", "notify-keyspace-events", "");
+    }
     const reads = this.#changes.flatMap(({ of, prefix }) => pipelineOf(of.reads, prefix));
     for (const observer of this.observers) {
       const connections = await observe(this.bed, observer, reads);
@@ -128,7 +137,7 @@ export class Round {
     for (const change of this.#changes) {
       const before = change.of.waiter?.before;
       if (before === undefined) continue;
-      change.waiter = this.#connect();
+      change.waiter = this.#connect(change.of.waiter!.isRead === true ? this.bed.reader : this.bed.master);
       const requests = pipelineOf([before], change.prefix);
       if (change.of.waiter!.after === undefined) this.#expectToWait(change, requests, change.waiter);
       else await change.waiter.mustAll(requests);
@@ -136,20 +145,21 @@ export class Round {
   }
 
   #probes(): Probe[] {
-    const { sim, master, peer } = this.bed;
+    const { sim, reader, peer } = this.bed;
     const probes = KEYSPACE_READS.flatMap((read): Probe[] => {
       const requests = pipelineOf([read], TAG);
       return [requests, sim.random.pick(WRAPPERS)(requests)].map((each) => ({
-        server: master,
+        server: reader,
         requests: each,
       }));
     });
     for (const change of this.#changes)
       for (const read of change.of.reads) {
         const requests = pipelineOf([read], change.prefix);
-        probes.push({ server: master, requests, reveals: change });
-        if (peer !== undefined && FAN_OUT.test(String(read))) probes.push({ server: peer, requests });
-        for (const wrap of WRAPPERS) probes.push({ server: master, requests: wrap(requests) });
+        probes.push({ server: reader, requests, reveals: change });
+        if (peer !== undefined && !this.#isOnReplica && FAN_OUT.test(String(read)))
+          probes.push({ server: peer, requests });
+        for (const wrap of WRAPPERS) probes.push({ server: reader, requests: wrap(requests) });
       }
     return probes;
   }
@@ -167,6 +177,7 @@ export class Round {
     const { bed } = this;
     const { of, prefix } = change;
     change.point = new CommitPoint(bed.inSync);
+    change.masterPoint = new CommitPoint([bed.master]);
     const { changes } = bed.master.node!.layers.writes;
     const { loggedBytes } = changes;
     await of.cause?.(bed, prefix);
@@ -192,6 +203,7 @@ export class Round {
   #expectToWait(change: Change, requests: Pipeline, client = this.#connect()): void {
     const check = async (): Promise<void> => {
       const { reply } = (await this.#ask({ server: this.bed.master, requests }, client)).at(-1)!;
+      if (client.host !== this.bed.reader.host) return; // a master does not wait for this replica
       this.#count("dependentReplies");
       if (change.point?.isSynced !== true)
         throw leak(change, `the reply ${show(reply)} to ${describe(requests)}`);
@@ -203,7 +215,10 @@ export class Round {
     const change = this.#changes.find((each) => each.point !== undefined && isAbout(each, observer, push));
     if (change === undefined) return;
     this.#count(`output to ${observer}`);
-    if (!change.point!.isSynced) this.bed.sim.fail(leak(change, `the output ${show(push)} to ${observer}`));
+    // In a cluster, a message reaches a replica over the bus, and not in the stream.
+    const isFromBus = observer === "a subscriber" && this.#isOnReplica && this.bed.peer !== undefined;
+    if (!(isFromBus ? change.masterPoint : change.point)!.isSynced)
+      this.bed.sim.fail(leak(change, `the output ${show(push)} to ${observer}`));
   }
 
   /** Checks the answers to the probes that ran after `stage` changes. */

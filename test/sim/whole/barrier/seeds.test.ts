@@ -7,10 +7,10 @@ import { CASES } from "./cases.ts";
 import { CommitPoint } from "./commit-point.ts";
 import { OBSERVERS } from "./observers.ts";
 import { Round } from "./round.ts";
-import { DEPLOYMENTS, startTestbed, TAG } from "./testbed.ts";
+import { ALL_DEPLOYMENTS, startTestbed, TAG } from "./testbed.ts";
 import { runVersions } from "./versions.ts";
 
-for (const deployment of DEPLOYMENTS) {
+for (const deployment of ALL_DEPLOYMENTS) {
   scenario(`${deployment} reveals no kind of change before it is committed`, async (sim) => {
     const counts: Counts = {};
     await runCases(await startTestbed(sim, deployment), counts);

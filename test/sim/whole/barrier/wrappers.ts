@@ -19,11 +19,15 @@ const eachAfter =
   (requests: Pipeline): Pipeline =>
     requests.map((request) => (request[0] === "SELECT" ? request : [...start, ...request]));
 
-export const WRAPPERS: readonly ((requests: Pipeline) => Pipeline)[] = [
+type Wrapper = (requests: Pipeline) => Pipeline;
+
+/** A replica accepts these. */
+export const READ_ONLY_WRAPPERS: readonly Wrapper[] = [
   (requests) => [["GET", UNTOUCHED], ...requests, ["GET", UNTOUCHED], ["PING"]],
   (requests) => [["CLIENT", "NO-TOUCH", "ON"], ...requests],
   (requests) => [["MULTI"], ...requests, ["EXEC"]],
   // The scripts do not declare the keys that they use.
   eachAfter("EVAL", SCRIPT, 1, UNTOUCHED),
-  eachAfter("FCALL", "call", 1, UNTOUCHED),
 ];
+
+export const WRAPPERS: readonly Wrapper[] = [...READ_ONLY_WRAPPERS, eachAfter("FCALL", "call", 1, UNTOUCHED)];
