@@ -170,8 +170,8 @@ const BREAKAGES: readonly Breakage[] = [
     deployment,
     apply: (node: Node) => {
       const stack = new DisposableStack();
-      for (const method of ["read", "apply"] as const)
-        stack.use(wrap(MasterStream.prototype, method, (call) => unrecorded(node, call)));
+      stack.use(wrap(MasterStream.prototype, "read", (call) => unrecorded(node, call)));
+      stack.use(wrap(MasterStream.prototype, "apply", (call) => unrecorded(node, call)));
       return stack;
     },
   })),
