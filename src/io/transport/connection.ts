@@ -55,6 +55,7 @@ export const TIME_SLICE_US = 1000;
 
 const PAUSED_BY_HANDLER = 1;
 const PAUSED_BY_GUARD = 2;
+export const PAUSED_BY_DISK = 4;
 
 /** The address reported for both ends of a Unix socket, as in redis-server. */
 const UNIX_ADDRESS = "/unixsocket";

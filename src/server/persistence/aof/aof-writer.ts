@@ -14,14 +14,13 @@ import type { Outlet } from "../../../io/output/gathered-output.ts";
 import type { MutationLog } from "../../../log/mutation-log.ts";
 import type { AofStream } from "../../../log/aof-stream.ts";
 import type { ReplyBarrier, ReplyQueue } from "../../connections/reply-barrier.ts";
+import type { BackPressure } from "./back-pressure.ts";
 import { GroupCommit } from "./group-commit.ts";
 
 export type SyncPolicy = "always" | "everysec" | "no";
 
 const SYNC_EVERY_MS = 1000;
 const ERROR_LOG_INTERVAL_MS = 30_000;
-/** Above this size of buffered replies and log, the event loop blocks until the disk has caught up. */
-const MAX_PENDING_BYTES = 67_108_864;
 
 export interface AofWriterHost {
   readonly mutations: MutationLog;
@@ -29,6 +28,7 @@ export interface AofWriterHost {
   /** Monotonic. */
   nowMs(): number;
   readonly replyBarrier: ReplyBarrier;
+  readonly backPressure: Pick<BackPressure, "isActive" | "update">;
   /** Cluster peers expect heartbeats. */
   readonly hasPeers: boolean;
   /** A save or rewrite is running, so an fsync may be slow even on a fast disk. */
@@ -259,6 +259,7 @@ export class AofWriter {
       this.#onError(error);
     }
     this.#releaseWritten();
+    if (this.host.backPressure.isActive) this.#scheduleFlush();
   }
 
   /** Call after an attempt to write. After a failure, the node refuses writes, and serves reads from memory. */
@@ -384,6 +385,9 @@ export class AofWriter {
     soon(() => {
       this.#isScheduled = false;
       this.#commit();
+      // A failed disk refuses writes, and the buffered log may stay for long.
+      const isFailed = this.host.writeError.value !== undefined;
+      this.host.backPressure.update(isFailed ? 0 : this.#replies.byteCount + this.stream.length);
     });
   }
 
@@ -392,10 +396,7 @@ export class AofWriter {
     if (this.host.beforeCommit?.() === false) return;
     const file = this.#file;
     if (file === undefined) return this.#replies.releaseAll();
-    if (this.#isCommitting || (this.stream.length > 0 && this.#mustWait && !this.#afterNextCommit)) {
-      if (this.#replies.byteCount + this.stream.length > MAX_PENDING_BYTES) this.finish();
-      return;
-    }
+    if (this.#isCommitting || (this.stream.length > 0 && this.#mustWait && !this.#afterNextCommit)) return;
     if (this.#policy !== "always") {
       this.#write();
       return this.#releaseWritten();
@@ -454,7 +455,8 @@ export class AofWriter {
     this.host.recordLatency("aof-fsync-always", endedAtMs - beganAtMs);
     this.#group.recordSync(this.#replies.count, beganAtMs, endedAtMs);
     this.#replies.release(syncedTo);
-    if (this.stream.length > 0 || !this.#replies.isEmpty || this.#afterNextCommit) this.#scheduleFlush(); // the next batch
+    const hasNextBatch = this.stream.length > 0 || !this.#replies.isEmpty || this.#afterNextCommit;
+    if (hasNextBatch || this.host.backPressure.isActive) this.#scheduleFlush();
     waiter?.();
   }
 

@@ -33,6 +33,7 @@ import type { AofReplayParts } from "./aof-replay.ts";
 import { AofRewriter } from "./aof-rewriter.ts";
 import { AofRotation, type AofState } from "./aof-rotation.ts";
 import { AofWriter } from "./aof-writer.ts";
+import { BackPressure } from "./back-pressure.ts";
 import type { BucketLink } from "./bucket-link.ts";
 import { PositionFile, type ReplicationPosition } from "./position-file.ts";
 import { ReceivedBase } from "./received-base.ts";
@@ -107,6 +108,7 @@ export class NodeAof implements AppendOnly, NeededFiles {
       changes: parts.changes,
       nowMs: monotonicMs,
       replyBarrier: parts.replyBarrier,
+      backPressure: new BackPressure(parts.replay.clients),
       get hasPeers() {
         return hasPeers();
       },

@@ -3,7 +3,7 @@ import { expect } from "bun:test";
 import type { Simulation } from "../../io/simulation.ts";
 import { Cluster } from "../cluster.ts";
 import { type Directives, Server } from "../server.ts";
-import { scenario, start, untilInfo } from "../steps.ts";
+import { attachReplica, connect, scenario, start, startStandalone, untilInfo } from "../steps.ts";
 
 const SLOW_MS = 40;
 
@@ -86,3 +86,38 @@ scenario("a rewrite with cluster-write-acks blocks neither a master nor its repl
   };
   expect(await countBlockingSyncs(shard, work)).toEqual([0, 0]);
 });
+
+const MIB = 1 << 20;
+
+for (const mode of ["ON", "OFF"])
+  scenario(
+    `a stalled disk stops the input of writers (CLIENT REPLY ${mode}) and from a master, but no read`,
+    async (sim) => {
+      const directives = { appendonly: "yes", "auto-aof-rewrite-percentage": 0 };
+      const master = await startStandalone(sim, 1, directives);
+      const replica = await attachReplica(sim, await startStandalone(sim, 2, directives), master);
+      const servers = [master, replica];
+      const readers = await Promise.all(servers.map((server) => connect(server)));
+      const writes = Array.from({ length: 90 }, () => ["SET", "key", "v".repeat(MIB)]);
+      const counts = await countBlockingSyncs(servers, async () => {
+        await master.must("SET", "measures", "the slow disk");
+        await sim.sleep(5 * SLOW_MS);
+        master.volume.fsyncMs = 4000;
+        replica.volume.fsyncMs = 8000;
+        void master.connect().call("SET", "starts", "the stalled fsync");
+        await sim.sleep(SLOW_MS);
+        void master.connect().pipeline([["CLIENT", "REPLY", mode], ...writes, ["SET", "last", 1]], 60_000);
+        for (const [i, server] of servers.entries()) {
+          await sim.sleep(3000);
+          server.volume.fsyncMs = SLOW_MS;
+          // On the master, the stream to the replica waits too.
+          const copies = server === master ? 2 : 1;
+          expect((copies * server.node!.aof.waitingBytes) / MIB).toBeWithin(63, 70);
+          expect(await readers[i]!.must("GET", "other")).toBeNull();
+          await sim.sleep(1000);
+        }
+        await sim.until("all writes have arrived", async () => (await replica.call("GET", "last")) === "1");
+      });
+      expect(counts).toEqual([0, 0]);
+    },
+  );

@@ -102,6 +102,8 @@ class FakeHost implements AofWriterHost {
   readonly mutations = new MutationLog();
   readonly replyBarrier = new TestBarrier();
   readonly output = new ClientOutput(this.replyBarrier);
+  pendingBytes = 0;
+  readonly backPressure = { isActive: false, update: (bytes: number) => void (this.pendingBytes = bytes) };
   errorChanges = 0;
   readonly writeError = new Observable<string | undefined>(undefined, { emit: () => this.errorChanges++ });
   /** The writer's synced offset at each `synced` callback. */
@@ -367,17 +369,23 @@ test("always: replies of any length keep their order, and afterAll callbacks run
   expect(client.seen).toBe(`${texts.join("")}late`);
 });
 
-test("always: too much buffered output forces a blocking fsync", async () => {
+test("always: the writer reports the bytes that wait for an fsync, until none are left", async () => {
   const host = new FakeHost("always");
-  const client = new Client();
+  host.backPressure.isActive = true;
   host.set("1");
   await nextIteration();
-  const much = "x".repeat(40_000_000);
-  host.answer(client, much);
-  host.answer(client, much);
   host.set("2");
+  host.answer(new Client(), "reply");
   await nextIteration();
-  expect([host.file.syncsNow, client.seen.length]).toEqual([1, 2 * much.length]);
+  expect(host.pendingBytes).toBe(host.stream.length + "reply".length);
+  for (const expected of ["reply".length, 0]) {
+    host.ms += 50;
+    host.file.synced();
+    host.ms += 50;
+    await nextIteration();
+    expect(host.pendingBytes).toBe(expected);
+  }
+  expect(host.file.syncsNow).toBe(0);
 });
 
 test("always: a write or fsync error stops the node without sending replies", async () => {
