@@ -4,22 +4,24 @@
 // is guaranteed to survive a machine crash only once the main file has been replaced. The journal contains a
 // single record:
 //
-//   <SHA-1 of the main file> <SHA-1 of the latest text> <its length, 10 digits>\n<latest text>
+//   <SHA-1 of the main file> <SHA-1 of the latest text> <its length, 10 digits>\n<latest text>[<SHA-1 of the next main file>]
 //
-// The record is valid only if both hashes match. A record that was torn by a machine crash, or that predates
-// the current main file, is ignored.
+// The last field is written while the main file is being replaced in the background. The record is valid only if the hash
+// of its text matches, and one of the hashes of the main file. A record that was torn by a machine crash, or that predates the current
+// main file, is ignored.
 import { Buffer } from "node:buffer";
 import { constants } from "node:fs";
 import { attempt, exists, NO_FILE, refuseSpecialFile } from "./disk.ts";
 import { FaultDomain, type Resource } from "./fault-domain.ts";
-import { syncData } from "./files/fsync.ts";
+import { fileSync, type SyncSteps } from "./files/sync-steps.ts";
 import { OpenFile } from "./files/tracked-file.ts";
 import { digest } from "./hash.ts";
 import { fs, openPrivate } from "./files/file-system.ts";
 
 const HEAD = /^([0-9a-f]{40}) ([0-9a-f]{40}) (\d{10})\n/;
-const HEAD_BYTES = 40 + 1 + 40 + 1 + 10 + 1;
-const NOTHING = new Uint8Array(40);
+const HASH_BYTES = 40;
+const HEAD_BYTES = HASH_BYTES + 1 + HASH_BYTES + 1 + 10 + 1;
+const NOTHING = new Uint8Array(HASH_BYTES);
 
 export const journalOf = (path: string): string => `${path}.journal`;
 
@@ -34,9 +36,10 @@ export function readJournal(path: string, text: string): string | undefined {
   refuseSpecialFile(journal); // reading a pipe would block until it has a writer
   const bytes = attempt(journal, () => fs.readFileSync(journal));
   const [head, baseHash, expected, length] = HEAD.exec(bytes.toString("latin1", 0, 100)) ?? [];
-  if (head === undefined || baseHash !== hashOf(text)) return undefined;
+  if (head === undefined) return undefined;
   const end = head.length + Number(length);
-  if (end > bytes.length) return undefined;
+  const nextHash = bytes.toString("latin1", end, end + HASH_BYTES);
+  if (end > bytes.length || ![baseHash, nextHash].includes(hashOf(text))) return undefined;
   const newest = bytes.toString("utf8", head.length, end);
   return hashOf(newest) === expected ? newest : undefined;
 }
@@ -57,6 +60,7 @@ export class Journal implements Resource {
    * left a record.
    */
   #isClear: boolean | undefined;
+  #writeCount = 0;
 
   /** @param path path of the main file */
   constructor(private readonly path: string) {}
@@ -77,16 +81,19 @@ export class Journal implements Resource {
   /**
    * Records `text` as the latest content. Throws DiskError.
    * @param baseText content of the main file
+   * @param nextText the content by which the main file is being replaced
    */
-  write(text: string, baseText: string): void {
+  write(text: string, baseText: string, nextText?: string): void {
     this.prepare(baseText);
     this.#isClear = false;
-    const maxBytes = HEAD_BYTES + 3 * text.length; // UTF-8 needs at most 3 bytes per UTF-16 code unit
+    this.#writeCount++;
+    const maxBytes = HEAD_BYTES + 3 * text.length + HASH_BYTES; // UTF-8 needs at most 3 bytes per UTF-16 code unit
     if (this.#record.length < maxBytes) this.#record = Buffer.alloc(2 * maxBytes);
     const record = this.#record;
     const length = record.write(text, HEAD_BYTES);
     record.write(`${this.#baseHash} ${hashOf(text)} ${String(length).padStart(10, "0")}\n`, 0, "latin1");
-    this.#put(record, HEAD_BYTES + length);
+    const end = HEAD_BYTES + length;
+    this.#put(record, nextText === undefined ? end : end + record.write(hashOf(nextText), end, "latin1"));
   }
 
   /**
@@ -95,17 +102,18 @@ export class Journal implements Resource {
    * record. That record would be applied again if the main file then has the content on which the record was
    * based.
    */
-  clear(isDurable = false): void {
+  *clearSteps(isDurable: boolean): SyncSteps {
     this.#isClear ??= !exists(journalOf(this.path));
     if (this.#isClear) return;
+    const writeCount = this.#writeCount;
     try {
       this.#open();
       this.#put(NOTHING, NOTHING.length);
-      if (isDurable) syncData(this.#file);
+      if (isDurable) yield fileSync(this.#file, journalOf(this.path));
     } catch {
-      this.#remove();
+      if (writeCount === this.#writeCount) this.#remove();
     }
-    this.#isClear = true;
+    this.#isClear = writeCount === this.#writeCount;
   }
 
   /** Deletes the journal. The main file must be up to date. */

@@ -154,7 +154,7 @@ export class Cluster implements ClusterApi, NeededFiles {
       save: (when) =>
         when === "soon"
           ? void (this.#isSaveDue = true)
-          : this.#save(when === "briefly" && !this.#syncsEveryWrite),
+          : this.#save(when === "briefly" && !this.#syncsEveryWrite ? "journal" : "blocking"),
       execute: (effect) => {
         if (effect.type === "resolve") return this.#resolve(effect.name);
         if (effect.type === "routesChanged") this.routesChanged.emit();
@@ -459,8 +459,9 @@ export class Cluster implements ClusterApi, NeededFiles {
   #saveWhenDue(): string | undefined {
     if (!this.#isSaveDue && !this.#file.isBehind) return undefined;
     if (this.#saveError !== undefined && monotonicMs() - this.#triedAtMs < RETRY_MS) return undefined;
-    if (this.#file.isDue) return this.#save();
-    return this.#isSaveDue ? this.#save(true) : undefined;
+    // Only a save that has ended proves that the disk works again.
+    if (this.#file.isDue) return this.#save(this.isSaved ? "background" : "blocking");
+    return this.#isSaveDue ? this.#save("journal") : undefined;
   }
 
   /** With `appendfsync always`, a slot's state must survive a power failure like its keys. */
@@ -470,23 +471,30 @@ export class Cluster implements ClusterApi, NeededFiles {
   }
 
   /** Returns the reason for a failure. The previous content then stays valid, and the save is retried. */
-  #save(isJournalOnly = false): string | undefined {
+  #save(how: "blocking" | "background" | "journal" = "blocking"): string | undefined {
     this.#triedAtMs = monotonicMs();
     try {
       if (this.#lock?.renew() === false) throw new DiskError(this.#path, "another node uses the file");
       const text = this.nodesConf;
-      if (isJournalOnly) this.#file.writeJournal(text);
-      else this.#file.replace(text);
+      if (how === "journal") this.#file.writeJournal(text);
+      else if (how === "blocking") this.#file.replace(text);
+      else
+        this.#file.replaceLater(text, (error) =>
+          this.bus.feed({ type: "saveFailed", reason: this.#onSaveFailed(error), ofStep: false }),
+        );
     } catch (error) {
-      this.#isSaveDue = true;
-      this.#saveError = reasonOf(error);
-      return this.#saveError;
+      return this.#onSaveFailed(error);
     }
     this.#isSaveDue = false;
     if (this.#saveError === undefined) return undefined;
     this.#saveError = undefined;
     this.bus.feed({ type: "saved" });
     return undefined;
+  }
+
+  #onSaveFailed(error: unknown): string {
+    this.#isSaveDue = true;
+    return (this.#saveError = reasonOf(error));
   }
 }
 

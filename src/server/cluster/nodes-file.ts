@@ -2,14 +2,22 @@
 // sent. Per-slot changes by operators, which come by the thousand, go to the journal before the reply and to
 // the file soon after. They survive a process crash immediately, and a power failure within a second.
 import { monotonicMs } from "../../io/clock.ts";
-import { directoryOf, DiskError, exists, readText, refuseSpecialFile, replaceFile } from "../../io/disk.ts";
+import {
+  directoryOf,
+  DiskError,
+  exists,
+  readText,
+  refuseSpecialFile,
+  replaceFileSteps,
+} from "../../io/disk.ts";
 import { findOnDemandDirectory } from "../../io/files/on-demand-directory.ts";
+import { BackgroundSteps, runBlocking, type SyncSteps } from "../../io/files/sync-steps.ts";
 import { ClosedFile } from "../../io/files/tracked-file.ts";
 import { Journal, readJournal } from "../../io/journal.ts";
 
 /**
  * Delay between a journal write and the replacement of the file, and minimum time between such replacements.
- * A replacement blocks the event loop, and more journal writes usually follow the first.
+ * A replacement takes three fsyncs, and more journal writes usually follow the first.
  */
 const REPLACE_INTERVAL_MS = 1000;
 
@@ -30,6 +38,9 @@ export class NodesFile {
   /** The text saved last; undefined if a failed write may have corrupted it. */
   #newest: string | undefined;
   #written: ClosedFile | undefined;
+  readonly #background = new BackgroundSteps();
+  /** The text of the running replacement, and whether the journal has received a newer one. */
+  #replacement: { readonly text: string; isOutdated: boolean } | undefined;
 
   /**
    * @param isDurable false if the file need not outlive the process
@@ -44,14 +55,14 @@ export class NodesFile {
     this.#memory = findOnDemandDirectory(directoryOf(path));
   }
 
-  /** True if the journal is newer than the file. */
+  /** True if the newest text is not yet durable in the file. */
   get isBehind(): boolean {
-    return this.#isBehind;
+    return this.#isBehind || this.#background.isRunning;
   }
 
   /** True if the file should be replaced now, provided that something has changed. */
   get isDue(): boolean {
-    return this.clock() - this.#changedAtMs >= REPLACE_INTERVAL_MS;
+    return !this.#background.isRunning && this.clock() - this.#changedAtMs >= REPLACE_INTERVAL_MS;
   }
 
   /** Compares the file with the last replacement. Reports nothing after a failed one, which must be retried anyway. */
@@ -72,14 +83,37 @@ export class NodesFile {
 
   /** Throws DiskError, and the previously saved text then remains valid. */
   replace(text: string): void {
+    this.#background.abort();
+    runBlocking(this.#replaceSteps(text));
+  }
+
+  /**
+   * Like `replace`, without blocking. Requires `isDue`. `writeJournal` may be called meanwhile.
+   * @param onFailed gets an error that occurs after the call, unless `replace` has superseded this replacement
+   */
+  replaceLater(text: string, onFailed: (error: Error) => void): void {
+    this.#background.start(this.#replaceSteps(text), (error) => error && onFailed(error));
+  }
+
+  *#replaceSteps(text: string): SyncSteps {
+    const replacement = (this.#replacement = { text, isOutdated: false });
+    const beganAtMs = this.clock();
+    const onRenamed = (): void => {
+      this.#text = text;
+      if (this.isDurable) this.#written = new ClosedFile(this.path);
+    };
     this.#newest = this.#text = this.#written = undefined;
-    if (this.#memory) this.#memory.nodesConf = text;
-    else replaceFile(this.path, text, this.isDurable);
-    if (this.isDurable) this.#written = new ClosedFile(this.path);
+    try {
+      if (this.#memory) this.#memory.nodesConf = text;
+      else yield* replaceFileSteps(this.path, text, this.isDurable, onRenamed);
+    } finally {
+      this.#replacement = undefined;
+    }
+    this.#changedAtMs = replacement.isOutdated ? beganAtMs : this.clock();
+    if (replacement.isOutdated) return;
     this.#newest = this.#text = text;
     this.#isBehind = false;
-    this.#changedAtMs = this.clock();
-    this.#journal.clear(this.isDurable);
+    yield* this.#journal.clearSteps(this.isDurable);
   }
 
   /**
@@ -93,7 +127,8 @@ export class NodesFile {
     if (this.#memory) return this.replace(text);
     this.#newest = undefined;
     try {
-      this.#journal.write(text, this.#fileText());
+      this.#journal.write(text, this.#fileText(), this.#replacement?.text);
+      if (this.#replacement !== undefined) this.#replacement.isOutdated = true;
       this.#newest = this.#journalText = text;
       if (!this.#isBehind) this.#changedAtMs = this.clock();
       this.#isBehind = true;
@@ -122,6 +157,7 @@ export class NodesFile {
   }
 
   close(): void {
+    this.#background.abort();
     try {
       if (this.#isBehind) this.#journal.abort();
       else this.#journal.remove();

@@ -15,6 +15,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { DiskError } from "../../../src/io/disk.ts";
 import { FaultDomain } from "../../../src/io/fault-domain.ts";
+import { runBlocking } from "../../../src/io/files/sync-steps.ts";
 import { Journal, journalOf, readJournal } from "../../../src/io/journal.ts";
 import { filesOpenIn } from "../../support/system/open-files.ts";
 
@@ -52,7 +53,7 @@ test("the latest record is valid only for the main file content that it was writ
 
 test("clear() invalidates the record", () => {
   journal.write("new", "old");
-  journal.clear();
+  runBlocking(journal.clearSteps(false));
   expect(readJournal(path, "old")).toBeUndefined();
   journal.write("newer", "old");
   expect(readJournal(path, "old")).toBe("newer");

@@ -1,9 +1,22 @@
 // A node that serves clients waits for no fsync on a slow disk. The last test lists the exceptions.
 import { expect } from "bun:test";
+import type { Argument } from "../../../support/resp.ts";
 import type { Simulation } from "../../io/simulation.ts";
-import { Cluster } from "../cluster.ts";
+import { Cluster, type Shard } from "../cluster.ts";
 import { type Directives, Server } from "../server.ts";
-import { attachReplica, connect, scenario, start, startStandalone, untilInfo } from "../steps.ts";
+import {
+  attachReplica,
+  CONFIG_SAVED_MS,
+  connect,
+  killAndRestart,
+  migrateSlot,
+  scenario,
+  start,
+  startCluster,
+  startStandalone,
+  untilInfo,
+  untilLogged,
+} from "../steps.ts";
 
 const SLOW_MS = 40;
 
@@ -121,3 +134,84 @@ for (const mode of ["ON", "OFF"])
       expect(counts).toEqual([0, 0]);
     },
   );
+
+const nodesConfOf = ({ volume }: Server): string => String(volume.read("nodes.conf"));
+
+scenario("a node saves in the background what it learns from gossip", async (sim) => {
+  const cluster = await Cluster.start(sim, { replicas: 1, hasNoOptions: true });
+  const [[renamed], observers] = cluster.shards as [Shard, Shard];
+  await sim.sleep(CONFIG_SAVED_MS);
+  const counts = await countBlockingSyncs(observers, async () => {
+    await renamed!.must("CONFIG", "SET", "cluster-announce-hostname", "new-name");
+    const joined = await cluster.joinServer();
+    const isSaved = (text: string): boolean => text.includes(joined.id) && text.includes("new-name");
+    await sim.until("the changes are saved", () => observers.map(nodesConfOf).every(isSaved));
+  });
+  expect(counts).toEqual([0, 0]);
+});
+
+scenario(
+  "without appendfsync always, a series of slot changes reaches nodes.conf in the background",
+  async (sim) => {
+    const cluster = await startCluster(sim, { masters: 2 });
+    const [source, target] = cluster.servers as [Server, Server];
+    const isOpen = (text: string, slot: number): boolean => text.includes(`[${slot}->-`);
+    let slot = 0;
+    const counts = await countBlockingSyncs([source], async () => {
+      for (; !isOpen(nodesConfOf(source), 150); slot++) {
+        await source.must("CLUSTER", "SETSLOT", slot, "MIGRATING", target.id);
+        await sim.sleep(10);
+      }
+    });
+    expect(counts).toEqual([0]);
+    expect(slot).toBeLessThan(150 + CONFIG_SAVED_MS / 10);
+    // The file has just been replaced by a text that is older than the journal's.
+    await killAndRestart(sim, source);
+    expect(isOpen(String(await source.must("CLUSTER", "NODES")), slot - 1)).toBe(true);
+  },
+);
+
+/** Operations that still block, by reason. An entry that no longer blocks fails the test, so that it gets removed. */
+const EXCEPTIONS: Readonly<Record<string, readonly (readonly Argument[])[]>> = {
+  "the command is synchronous by definition": [["SAVE"], ["CLUSTER", "SAVECONFIG"]],
+  "as in Redis, the RDB file is replaced before the reply": [["FLUSHALL"]],
+  "the reply reports whether the change is on disk, and nothing may depend on the change before that": [
+    ["CLUSTER", "DELSLOTS", 0],
+    ["CLUSTER", "ADDSLOTS", 0],
+  ],
+  "the log must be durable before another guarantee applies": [
+    ["CONFIG", "SET", "appendfsync", "everysec"],
+    ["CONFIG", "SET", "appendonly", "no"],
+  ],
+  "the first base and its manifest decide which files a start loads": [
+    ["CONFIG", "SET", "appendonly", "yes"],
+  ],
+};
+
+scenario(
+  "the exceptions are an operator's commands, votes, and a replica that replaces its data",
+  async (sim) => {
+    const cluster = await Cluster.start(sim, { replicas: 1, hasNoOptions: true });
+    const [[master, replica], [voter]] = cluster.shards as [Shard, Shard];
+    const expectBlocking = async (reason: string, server: Server, work: () => Promise<unknown>) =>
+      expect((await countBlockingSyncs([server], work))[0], reason).toBeGreaterThan(0);
+    await expectBlocking("a vote or a new epoch is on disk before it is on the wire", voter!, () =>
+      migrateSlot(sim, master!, cluster.shards[2]![0]!, 1),
+    );
+    await expectBlocking(
+      "the AOF must not describe older data than a full sync has loaded",
+      replica!,
+      async () => {
+        await master!.must("DEBUG", "CHANGE-REPL-ID");
+        await master!.must("CLIENT", "KILL", "TYPE", "replica");
+        await untilLogged(sim, replica!, "Finished with success");
+      },
+    );
+    for (const [reason, requests] of Object.entries(EXCEPTIONS))
+      for (const request of requests)
+        await expectBlocking(reason, master!, async () => {
+          await master!.connect().pipeline([["INCR", "b"], request]);
+          await sim.sleep(10 * SLOW_MS);
+        });
+  },
+);

@@ -5,6 +5,7 @@ import {
   existsSync,
   mkdirSync,
   mkdtempSync,
+  type PathLike,
   readFileSync,
   rmSync,
   symlinkSync,
@@ -15,7 +16,8 @@ import { join } from "node:path";
 import { DiskError } from "../../../../src/io/disk.ts";
 import { journalOf } from "../../../../src/io/journal.ts";
 import { NodesFile } from "../../../../src/server/cluster/nodes-file.ts";
-import { watchingSyncs, withFs } from "../../../support/persistence/file-systems.ts";
+import { eventually } from "../../../support/eventually.ts";
+import { realFs, watchingSyncs, withFs } from "../../../support/persistence/file-systems.ts";
 
 let directory: string;
 let path: string;
@@ -217,4 +219,34 @@ test("preparing the journal leaves the saved text unchanged, even if it fails", 
   mkdirSync(journalOf(path));
   expect(() => new NodesFile(path, false).prepare()).toThrow(DiskError);
   expect(readFileSync(path, "utf8")).toBe("three\n");
+});
+
+test("a journal record that is written during a background replacement is valid at every step", async () => {
+  const file = new NodesFile(path, true);
+  file.replace("old");
+  const seen = new Set<string>();
+  const renameSync = (from: PathLike, to: PathLike): void => {
+    seen.add(readAfterCrash().text);
+    realFs.renameSync(from, to);
+    seen.add(readAfterCrash().text);
+  };
+  await withFs({ renameSync }, async () => {
+    file.replaceLater("newer", (error) => seen.add(error.message));
+    file.writeJournal("old");
+    await eventually(() => readFileSync(path, "utf8") === "newer");
+  });
+  expect([[...seen], file.isBehind]).toEqual([["old"], true]);
+  file.close();
+});
+
+test("a blocking replacement supersedes one in the background", async () => {
+  const file = new NodesFile(path, true);
+  let resume: (() => void) | undefined;
+  const fsync = (_: number, done: (error: null) => void): void => void (resume = () => done(null));
+  await withFs({ fsync: fsync as typeof realFs.fsync }, () => file.replaceLater("older", () => {}));
+  expect(file.isBehind).toBe(true);
+  file.replace("newer");
+  resume!();
+  expect([readAfterCrash().text, file.isBehind]).toEqual(["newer", false]);
+  file.close();
 });
