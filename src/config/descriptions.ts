@@ -211,7 +211,8 @@ export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
   "min-replicas-to-write": "reject writes if fewer replicas than this are online; 0 = disabled",
   "min-replicas-max-lag":
     "maximum seconds since a replica's last acknowledgement for it to count towards min-replicas-to-write",
-  "propagation-error-behavior": "after a command that fails or is unknown, a replica requests a full sync",
+  "propagation-error-behavior":
+    "only an explicit `ignore` has an effect: the load of an AOF then skips a write that fails for the data that it finds",
 
   "cluster-enabled": "run in cluster mode",
   "cluster-host-state": "set by `slotmesh host`, which shares its state with the other hosts through it",

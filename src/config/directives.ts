@@ -323,7 +323,7 @@ const replication = {
   ),
   "min-replicas-to-write": count(0, 0, INT_MAX, alias("min-slaves-to-write")),
   "min-replicas-max-lag": count(10, 0, INT_MAX, alias("min-slaves-max-lag")),
-  "propagation-error-behavior": row(choice("ignore", "panic", "panic-on-replicas"), "ignore", IGNORED),
+  "propagation-error-behavior": row(choice("ignore", "panic", "panic-on-replicas"), "ignore"),
 };
 
 const cluster = {

@@ -4,6 +4,7 @@
 import { byteText } from "../resp/byte-text.ts";
 import { AckStateReader } from "./aof-ack-state.ts";
 import { parsePosition, skipAnnotation, type StreamPosition } from "./aof-position.ts";
+import { UNLOGGED_LINE } from "./aof-stream.ts";
 import { EXEC, MULTI } from "./record-stream.ts";
 
 /** An AOF that cannot be loaded. The message gives the cause and `offset` the position in the file. */
@@ -41,6 +42,8 @@ export class AofScanner {
   /** Offset of the end of the last complete command or transaction. */
   completeOffset: number;
   readonly ackState = new AckStateReader();
+  /** True after the annotation of `AofStream.onUnloggedWrite`. */
+  hasUnloggedWrites = false;
   #at: number;
   #state: ScanState = "request";
   /** Bytes read of the current line. */
@@ -236,6 +239,7 @@ export class AofScanner {
     const position = parsePosition(this.#annotation);
     if (position !== undefined) this.#origin = { ...position, offset: position.offset - (this.#at + 1) };
     else this.#origin &&= skipAnnotation(this.#origin, `#${this.#annotation}\n`.length);
+    this.hasUnloggedWrites ||= `#${this.#annotation}\n` === UNLOGGED_LINE;
     this.ackState.read(this.#annotation, this.#isInTransaction);
     this.#words = ["#", this.#annotation.slice(0, WORD_LIMIT)];
     this.#endRequest();

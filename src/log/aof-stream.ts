@@ -11,6 +11,8 @@ const encoder = new TextEncoder();
 /** Returns the timestamp annotation for a Unix time in seconds. */
 export const timestampLine = (second: number): Uint8Array => encoder.encode(`#TS:${second}\r\n`);
 
+export const UNLOGGED_LINE = "#UNLOGGED\r\n";
+
 export class AofStream extends RecordStream {
   readonly audience = "file";
   /** True if `aof-timestamp-enabled` is set. */
@@ -28,6 +30,7 @@ export class AofStream extends RecordStream {
   /** The end of this stream at the last call of `annotateAckState`. */
   #annotatedTo = 0;
   #isAckStateInFile = false;
+  #isUnloggedLineInFile = false;
   /** The position of this stream's byte 0, according to the file's last annotation. */
   #origin: StreamPosition | undefined;
   #file: LogReader | undefined;
@@ -60,7 +63,7 @@ export class AofStream extends RecordStream {
     this.forgetDatabase();
     this.#stampedSecond = 0; // `restore --until` needs a time for the first record of each file
     this.#origin = undefined;
-    this.#isAckStateInFile = false;
+    this.#isAckStateInFile = this.#isUnloggedLineInFile = false;
     this.markPosition(); // a rewrite deletes the earlier annotations
     if (this.length > 0) this.onAppend();
   }
@@ -83,6 +86,14 @@ export class AofStream extends RecordStream {
     this.#markAckState();
     this.#annotatedTo = this.end;
     if (this.length > 0) this.onAppend();
+  }
+
+  /** Records that the file may lack a write, so that a replay accepts later commands that fail without it. */
+  onUnloggedWrite(): void {
+    if (this.#file === undefined || this.#isUnloggedLineInFile) return;
+    this.#isUnloggedLineInFile = true;
+    this.#annotate(encoder.encode(UNLOGGED_LINE));
+    this.onAppend();
   }
 
   #markAckState(): void {

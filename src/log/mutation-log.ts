@@ -51,6 +51,8 @@ export interface RecordReader {
   readonly wantsMessages?: boolean;
   /** True if all commands in one record must have their keys in the same slot. */
   readonly bySlot: boolean;
+  /** Called when a script excludes the reader. */
+  onUnloggedWrite?(): void;
   /** Returns true if the reader uses the records of a slot. Default: all slots. */
   wantsSlot?(slot: number): boolean;
   /**
@@ -110,6 +112,7 @@ export class MutationLog {
     this.#excluded = audiences;
     if (audiences.length > 0) this.hasExcludedRecords = true;
     this.#updateReaders();
+    for (const reader of this.#all) if (!this.#readers.includes(reader)) reader.onUnloggedWrite?.();
   }
 
   #updateReaders(): void {

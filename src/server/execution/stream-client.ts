@@ -49,18 +49,16 @@ function fatalCauseOf(error: string): string | undefined {
  */
 const FILTER_IS_FULL = "ERR non scaling filter is full";
 
-/**
- * True if a command has failed for a limit or for its form, which other data cannot excuse. Redis and Valkey log
- * `SET … IFEQ GET GET` without its operand, and their AOFs must still load.
- */
+/** True if a command has failed for a limit or for its form, which other data cannot excuse. */
 const isUnsupported = (error: string, command: string): boolean =>
   error.endsWith(UNSUPPORTED_SUFFIX) ||
-  (error === SYNTAX.message && command !== "set") ||
+  error === SYNTAX.message ||
   error.toLowerCase() === wrongArgumentCount(command).message.toLowerCase();
 
 /** Describes a failed command, if it must stop the replay. */
 function failureCauseOf(error: string, command: string, listener: StreamListener): string | undefined {
   if (listener.mayHaveOtherData?.() === true && !isUnsupported(error, command)) return undefined;
+  if (listener.wasLoggedFailing?.(error, command) === true) return undefined;
   const name = command.toUpperCase().replace("|", " ");
   if (IGNORABLE_COMMANDS.has(name.split(" ")[0]!) || error === FILTER_IS_FULL) return undefined;
   return `a ${name} that fails here (${toUnicode(error)})`;
@@ -69,10 +67,16 @@ function failureCauseOf(error: string, command: string, listener: StreamListener
 export interface StreamListener {
   /** Returns true if a write may rightly find other data here than on its origin, and fail because of that. */
   mayHaveOtherData?(): boolean;
+  /** Returns true if the origin logs this command although it fails in the same way there. */
+  wasLoggedFailing?(error: string, command: string): boolean;
   /** Called with each error reply and the name of its command. */
   failed?(text: string, command: string): void;
-  /** Called when the replay stops. `cause` describes what the stream contains that cannot run here. */
-  stopped(cause: string): void;
+  /**
+   * Called when the replay stops.
+   * @param cause describes what the stream contains that cannot run here
+   * @param isDueToData true if `mayHaveOtherData` would have excused the failure
+   */
+  stopped(cause: string, isDueToData: boolean): void;
   /** Applies a control record, or throws an RdbError. Default: control records are ignored. */
   controlRecord?(text: string): void;
 }
@@ -99,8 +103,8 @@ export function createStreamClient(
   const client = clients.adoptMaster(connection);
   client.closedGates |= NEEDS_NORMAL_CLIENT;
   client.replyMode = "off";
-  const stop = (cause: string): void => {
-    listener.stopped(cause);
+  const stop = (cause: string, isDueToData = false): void => {
+    listener.stopped(cause, isDueToData);
     client.finish();
   };
   client.onControlRecord = (text) => {
@@ -120,8 +124,10 @@ export function createStreamClient(
   };
   client.onError = (text, command) => {
     listener.failed?.(toUnicode(text), command);
-    const cause = fatalCauseOf(text) ?? failureCauseOf(text, command, listener);
-    if (cause !== undefined) stop(cause);
+    const fatalCause = fatalCauseOf(text);
+    if (fatalCause !== undefined) return stop(fatalCause);
+    const cause = failureCauseOf(text, command, listener);
+    if (cause !== undefined) stop(cause, !isUnsupported(text, command));
   };
   return client;
 }

@@ -80,6 +80,7 @@ export class NodeDebugging implements Debugging {
   beforeWrite(key: Uint8Array, valueBytes: number): void {
     if (this.parts.memory.ceiling.headroomBytes < key.length + 2 * valueBytes) throw OUT_OF_MEMORY;
     this.parts.snapshots.prepare(key, true);
+    this.parts.aof.stream.onUnloggedWrite();
   }
 
   setPackedThreshold(text: string): boolean {

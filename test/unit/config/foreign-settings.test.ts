@@ -10,7 +10,6 @@ test.each([
   "databases 256",
   "cluster-databases 16",
   "tls-auto-reload-interval 43200",
-  "propagation-error-behavior panic",
   'locale-collate "en_US.UTF-8"',
   'availability-zone "West Europe"',
   'cluster-announce-human-nodename "cache_1"',

@@ -171,6 +171,16 @@ test("an incomplete end is left out and stays in the file, and other damage is r
   expect(await failureOf(read(dir))).toContain("but not its manifest");
 });
 
+test("a command that fails stops the replay, unless a script has kept a write out of the AOF", async () => {
+  const dir = nodeWith(["SET a text", "SET b 1; INCR a"]);
+  expect(await failureOf(read(dir))).toMatch(/2\.incr\.aof, at byte 27: .* INCR that fails .* use a backup/);
+  appendFileSync(join(dir, INCREMENT), "#UNLOGGED\r\n");
+  expect(await read(dir)).toMatchObject({
+    keys: { a: "text", b: "1" },
+    gaps: [expect.stringContaining("1 command of")],
+  });
+});
+
 test("a damaged length is not mistaken for an incomplete end", async () => {
   const dir = nodeWith("@200; SET a 1; @201");
   appendFileSync(join(dir, INCREMENT), "*3\r\n$3\r\nSET\r\n$1\r\nb\r\n$99999\r\n2\r\n");

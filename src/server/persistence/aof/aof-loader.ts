@@ -21,7 +21,7 @@ const UNRECOVERABLE = "Unrecoverable error reading the append only file";
 
 export class AofLoad implements DataLoad {
   readonly #startedAtMs = steadyMs();
-  readonly #files: readonly FileReader[];
+  readonly #files: FileReader[] = [];
   readonly #load: SteppedLoad;
 
   /** Throws StartError if a file cannot be opened. */
@@ -30,10 +30,10 @@ export class AofLoad implements DataLoad {
     private readonly parts: AofReplayParts,
   ) {
     const listed = partsOf(files.manifest);
-    this.#files = listed.map((part) => {
-      const kind = part === files.manifest.base ? "base" : "incr";
-      return new FileReader(files.pathOf(part), `${kind} file ${toUnicode(part.name)}`, parts);
-    });
+    for (const part of listed) {
+      const label = `${part === files.manifest.base ? "base" : "incr"} file ${toUnicode(part.name)}`;
+      this.#files.push(new FileReader(files.pathOf(part), label, parts, this.#files.at(-1)));
+    }
     const opened: InputFile[] = [];
     try {
       for (const [i, file] of this.#files.entries()) {
@@ -101,8 +101,9 @@ class FileReader extends AofReplay {
     readonly path: string,
     private readonly label: string,
     parts: AofReplayParts,
+    previous: FileReader | undefined,
   ) {
-    super(parts);
+    super(parts, previous);
   }
 
   override feed(bytes: Uint8Array): void {

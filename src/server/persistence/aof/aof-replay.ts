@@ -10,6 +10,7 @@ import { codecOf, KeyspaceSink, type KeyspaceParts } from "../../../rdb/keyspace
 import { hasRdbSignature, RDB_SIGNATURE_BYTES } from "../../../rdb/header.ts";
 import { RdbReader } from "../../../rdb/reader.ts";
 import { joinBytes } from "../../../resp/copies.ts";
+import { SYNTAX } from "../../../resp/errors.ts";
 import type { ClientConnection } from "../../connections/client.ts";
 import type { Clients } from "../../connections/clients.ts";
 import type { Log } from "../../../io/serving/log.ts";
@@ -24,6 +25,18 @@ import type { StoredCatalog } from "../stored-catalog.ts";
 
 /** A file of commands starts with a RESP array or an annotation. */
 const FIRST_BYTES = "*#";
+
+const FAILED_COMMAND_HINT =
+  "The AOF's files may be damaged, or may not belong together: use a backup or a replica. To skip such commands instead, back up the AOF, load it in a server with propagation-error-behavior ignore, and run BGREWRITEAOF";
+
+/**
+ * Before version 7, Redis can log a whole script that has failed after its first write. Redis and Valkey log
+ * `SET … IFEQ GET GET` without its operand.
+ */
+const wasLoggedFailing = (error: string, command: string): boolean =>
+  command === "set"
+    ? error === SYNTAX.message
+    : /^eval(sha)?$/.test(command) && !error.startsWith("NOSCRIPT");
 
 export interface AofReplayParts {
   readonly config: Config;
@@ -51,7 +64,11 @@ export abstract class AofReplay implements DataReader {
   /** The first command that cannot run here, and its distance from the end of the input. */
   #unsupported: { readonly what: string; readonly bytesBeforeEnd: number } | undefined;
 
-  constructor(protected readonly parts: AofReplayParts) {}
+  /** @param previous the reader of the AOF's preceding file */
+  constructor(
+    protected readonly parts: AofReplayParts,
+    private readonly previous: AofReplay | undefined,
+  ) {}
 
   /**
    * The file ends inside a command or a transaction, after a valid prefix of `validBytes`.
@@ -75,6 +92,13 @@ export abstract class AofReplay implements DataReader {
 
   get ackState(): AckState | undefined {
     return this.#scanner?.ackState.last;
+  }
+
+  get #hasUnloggedWrites(): boolean {
+    const { previous } = this;
+    return (
+      this.#scanner?.hasUnloggedWrites === true || (previous !== undefined && previous.#hasUnloggedWrites)
+    );
   }
 
   expect(bytes: number): void {
@@ -150,12 +174,18 @@ export abstract class AofReplay implements DataReader {
   }
 
   #createClient(): ClientConnection {
-    const client = createStreamClient(this.parts.clients, unconnected(), {
-      // A script can keep earlier writes out of the file with `redis.set_repl`.
-      mayHaveOtherData: () => true,
+    const { clients, config } = this.parts;
+    const skipsFailures =
+      config.loaded.has("propagation-error-behavior") &&
+      config.value("propagation-error-behavior") === "ignore";
+    const client: ClientConnection = createStreamClient(clients, unconnected(), {
+      // A logged script may expect a call to fail, and catch the error.
+      mayHaveOtherData: () => skipsFailures || client.isInScript || this.#hasUnloggedWrites,
+      wasLoggedFailing,
       failed: (text, command) =>
         this.parts.log.warn(`A command from the append only file failed: ${text} (command '${command}')`),
-      stopped: (what) => {
+      stopped: (cause, isDueToData) => {
+        const what = isDueToData ? `${cause}. ${FAILED_COMMAND_HINT}` : cause;
         const { decoder, input } = client;
         const bytesBeforeEnd = input.isSpilled ? input.bufferedBytes : input.end - decoder.start;
         this.#unsupported ??= { what, bytesBeforeEnd };

@@ -184,7 +184,8 @@ test("a replica connects to its master only after it has loaded its own data", a
 
 test("of the commands in an AOF, the statistics count only the failures", async () => {
   const aof = Buffer.concat([encodeRequest(["SET", "k", "v"]), encodeRequest(["INCR", "k"])]);
-  const { client, started, resumeLoading } = await startLoading(aof, { appendonly: "yes" });
+  const directives = { appendonly: "yes", "propagation-error-behavior": "ignore" };
+  const { client, started, resumeLoading } = await startLoading(aof, directives);
   resumeLoading();
   await started;
   expect(await client.text("INFO", "stats")).toContain("unexpected_error_replies:1\r\n");

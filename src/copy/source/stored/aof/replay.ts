@@ -49,8 +49,11 @@ export async function replay(
   try {
     base.conditions.isStarting.value = true;
     const { files } = cut.history.aof;
-    for (const file of cut.files ?? files.slice(0, files.indexOf(cut.end.file) + 1))
-      await replayFile(node, file, file === cut.end.file ? cut.end.offset : file.sizeBytes, onRead);
+    let reader: FileReplay | undefined;
+    for (const file of cut.files ?? files.slice(0, files.indexOf(cut.end.file) + 1)) {
+      reader = new FileReplay(persistence.replay, reader);
+      await replayFile(reader, file, file === cut.end.file ? cut.end.offset : file.sizeBytes, onRead);
+    }
     if (!node.persistence.save(false))
       throw new OperatorError(
         `cannot write a temporary file. Set TMPDIR to a directory with more room.\n${readText(join(directory, "log")).trimEnd().split("\n").at(-1)}`,
@@ -70,12 +73,11 @@ export async function replay(
 }
 
 async function replayFile(
-  node: Node,
+  reader: FileReplay,
   file: AofFile,
   end: number,
   onRead: (chunk: Uint8Array) => void,
 ): Promise<void> {
-  const reader = new FileReplay(node.layers.persistence.replay);
   try {
     reader.expect(end);
     for await (const chunk of file.chunks(end)) {
