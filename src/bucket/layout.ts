@@ -29,7 +29,7 @@ const SNAPSHOT_KEY = /^snapshots\/(\d{16})-(\d+)-([\da-f]{32})-(regular|reset)-(
 export interface Entry extends ListedObject {
   readonly offset: number;
   readonly end: number;
-  /** The size shows the kind, because every command and timestamp is longer than FENCE and RESET. */
+  /** The size shows the kind, because every command and annotation of the AOF is longer than FENCE and RESET. */
   readonly kind: "fence" | "reset" | "writes";
 }
 

@@ -3,8 +3,10 @@
 // be cut after its last complete command. A transaction is complete only after its EXEC.
 import { byteText } from "../resp/byte-text.ts";
 import { AckStateReader } from "./aof-ack-state.ts";
+import { CHECKSUM_LINE_BYTES, ChecksumVerifier } from "./aof-checksum.ts";
 import { parsePosition, skipAnnotation, type StreamPosition } from "./aof-position.ts";
 import { UNLOGGED_LINE } from "./aof-stream.ts";
+import { type CommandListener, CommandRuns } from "./command-runs.ts";
 import { EXEC, MULTI } from "./record-stream.ts";
 
 /** An AOF that cannot be loaded. The message gives the cause and `offset` the position in the file. */
@@ -61,25 +63,24 @@ export class AofScanner {
   #commandName: string | undefined;
   #isInTransaction = false;
   #annotation = "";
+  readonly #runs: CommandRuns;
+  readonly #checksum = new ChecksumVerifier();
   /** The replication position of the file's byte 0, according to the last annotation. */
   #origin: StreamPosition | undefined;
   /** The words for `onRecord` so far. */
   #words = [""];
   /**
    * Called after each command with the start of its name and of its first two arguments, and after each annotation
-   * with `#` and the start of its text. `completeOffset` is up to date.
+   * with `#` and the start of its text. A checksum may be left out. `completeOffset` is up to date.
    */
   onRecord: ((name: string, argument: string, nextArgument: string) => void) | undefined;
 
   /**
-   * @param onCommandBytes receives the input in order, without annotation lines. Each call passes a view into
-   * the input and the file offset at which the view ends.
+   * @param onCommandBytes receives the input in order, without annotation lines
    * @param from file offset of the first byte
    */
-  constructor(
-    private readonly onCommandBytes: (bytes: Uint8Array, endsAt: number) => void,
-    from = 0,
-  ) {
+  constructor(onCommandBytes: CommandListener, from = 0) {
+    this.#runs = new CommandRuns(onCommandBytes);
     this.#at = this.completeOffset = from;
   }
 
@@ -88,9 +89,14 @@ export class AofScanner {
    */
   feed(bytes: Uint8Array): void {
     const start = this.#at;
+    const runs = this.#runs;
+    runs.beginChunk(bytes, start);
+    const checksum = this.#checksum;
+    /** The bytes before this index have been added to `runs` and `checksum`. */
     let taken = 0;
-    const emit = (to: number): void => {
-      if (to > taken) this.onCommandBytes(bytes.subarray(taken, to), start + to);
+    const take = (to: number): void => {
+      runs.add(taken, to);
+      checksum.add(bytes, taken, to);
       taken = to;
     };
     // Emit a command that began in an earlier chunk separately, so that its buffer is freed before the next runs.
@@ -101,27 +107,34 @@ export class AofScanner {
         continue;
       }
       if (isContinued && this.#state === "request") {
-        emit(i);
+        take(i);
+        runs.flush();
         isContinued = false;
       }
       if (this.#state === "request" && this.onRecord === undefined && this.#skipCommands(bytes, i)) continue;
       const byte = bytes[i]!;
       if (this.#state === "request" && byte === HASH) {
-        emit(i);
-        taken = i + 1;
+        take(i);
+        if (checksum.matchesAt(bytes, i)) {
+          this.#skipChecksum();
+          taken = this.#at - start;
+          continue;
+        }
         this.#annotation = "";
         this.#enter("annotation");
       } else if (this.#state === "annotation") {
-        taken = i + 1;
         if (byte === LF) this.#endAnnotation();
         else if (++this.#lineLength > LINE_LIMIT) throw this.#error("annotation line is too long");
         else this.#annotation += String.fromCharCode(byte);
       } else {
         this.#structure(byte);
+        this.#at++;
+        continue;
       }
-      this.#at++;
+      taken = ++this.#at - start;
     }
-    emit(bytes.length);
+    take(bytes.length);
+    runs.flush();
   }
 
   /** True if the input so far ends with a complete command or transaction. */
@@ -235,11 +248,25 @@ export class AofScanner {
     this.#number = -1;
   }
 
+  /** Passes a correct checksum, without the cost of `#endAnnotation`. */
+  #skipChecksum(): void {
+    this.#at += CHECKSUM_LINE_BYTES;
+    this.#checksum.beginBatch(this.#at);
+    this.#origin &&= skipAnnotation(this.#origin, CHECKSUM_LINE_BYTES);
+    if (!this.#isInTransaction) this.completeOffset = this.#at;
+  }
+
   #endAnnotation(): void {
+    const line = `#${this.#annotation}\n`;
+    const mismatch = this.#checksum.readLine(line, this.#at + 1 - line.length);
+    if (mismatch !== undefined) throw new AofError(mismatch, this.#checksum.batchAt!);
+    if (line === UNLOGGED_LINE) {
+      this.#runs.flush(); // the earlier commands have no excuse
+      this.hasUnloggedWrites = true;
+    }
     const position = parsePosition(this.#annotation);
     if (position !== undefined) this.#origin = { ...position, offset: position.offset - (this.#at + 1) };
-    else this.#origin &&= skipAnnotation(this.#origin, `#${this.#annotation}\n`.length);
-    this.hasUnloggedWrites ||= `#${this.#annotation}\n` === UNLOGGED_LINE;
+    else this.#origin &&= skipAnnotation(this.#origin, line.length);
     this.ackState.read(this.#annotation, this.#isInTransaction);
     this.#words = ["#", this.#annotation.slice(0, WORD_LIMIT)];
     this.#endRequest();

@@ -1,6 +1,8 @@
 // The AOF buffer: records (RESP write commands) that have not been written to the append-only file yet. With
 // `aof-timestamp-enabled`, an annotation such as `#TS:1797841369` precedes the first record of each second.
+import { crc32a } from "../io/hash.ts";
 import { type AckState, ackStateLines } from "./aof-ack-state.ts";
+import { checksumLine, NO_CHECKSUM_LINE } from "./aof-checksum.ts";
 import { positionLine, skipAnnotation, type StreamPosition } from "./aof-position.ts";
 import type { LogRecord } from "./mutation-log.ts";
 import { RecordStream } from "./record-stream.ts";
@@ -11,7 +13,7 @@ const encoder = new TextEncoder();
 /** Returns the timestamp annotation for a Unix time in seconds. */
 export const timestampLine = (second: number): Uint8Array => encoder.encode(`#TS:${second}\r\n`);
 
-export const UNLOGGED_LINE = "#UNLOGGED\r\n";
+export const UNLOGGED_LINE = "#UNLOGGED-WRITES\r\n";
 
 export class AofStream extends RecordStream {
   readonly audience = "file";
@@ -34,6 +36,8 @@ export class AofStream extends RecordStream {
   /** The position of this stream's byte 0, according to the file's last annotation. */
   #origin: StreamPosition | undefined;
   #file: LogReader | undefined;
+  /** The offset after the last `#CRC:` line. Undefined before the first since `begin`. */
+  #batchStart: number | undefined;
   #stampedSecond = 0;
   /** The offset at which the unfinished unit begins. */
   #unitStart: number | undefined;
@@ -62,7 +66,7 @@ export class AofStream extends RecordStream {
     this.#file ??= this.open("append-only file");
     this.forgetDatabase();
     this.#stampedSecond = 0; // `restore --until` needs a time for the first record of each file
-    this.#origin = undefined;
+    this.#origin = this.#batchStart = undefined;
     this.#isAckStateInFile = this.#isUnloggedLineInFile = false;
     this.markPosition(); // a rewrite deletes the earlier annotations
     if (this.length > 0) this.onAppend();
@@ -77,6 +81,32 @@ export class AofStream extends RecordStream {
     if (replId === this.#origin?.replId && offset === this.#origin.offset + this.end) return;
     this.write(positionLine(position));
     this.#origin = { replId, offset: offset - this.end };
+  }
+
+  /** Appends the checksum of the unwritten bytes that have none (see aof-checksum.ts). */
+  endBatch(): void {
+    const file = this.#file;
+    if (file === undefined || this.end === Math.max(file.position, this.#batchStart ?? 0)) return;
+    this.#appendChecksum(file);
+  }
+
+  #appendChecksum({ position }: LogReader): void {
+    const { end } = this;
+    const start = this.#batchStart ?? -1; // before `position` if the writer has discarded a part of the batch
+    this.#annotate(start < position ? NO_CHECKSUM_LINE : checksumLine(this.#crcFrom(start)));
+    this.#batchStart = this.end;
+    if (this.#annotatedTo === end) this.#annotatedTo = this.end; // a checksum is no record
+  }
+
+  #crcFrom(offset: number): number {
+    let crc = 0;
+    while (offset < this.end) {
+      const { bytes, start, end } = this.blockAt(offset);
+      const to = Math.min(end, this.end);
+      crc = crc32a(bytes, offset - start, to - start, crc);
+      offset = to;
+    }
+    return crc;
   }
 
   /** Appends the state now if its text has changed, or if records were appended since the last call. */
@@ -129,12 +159,12 @@ export class AofStream extends RecordStream {
 
   override beginUnit(database: number): void {
     this.#unitStart = this.end;
-    this.#stamp();
+    this.#beforeRecord();
     super.beginUnit(database);
   }
 
   override append(database: number, slot: number, record: LogRecord): void {
-    this.#stamp();
+    this.#beforeRecord();
     super.append(database, slot, record);
     this.onAppend();
   }
@@ -142,6 +172,11 @@ export class AofStream extends RecordStream {
   override endUnit(): void {
     this.#unitStart = undefined;
     if (this.wantsRecords) super.endUnit(); // the AOF may have been turned off between this MULTI and its EXEC
+  }
+
+  #beforeRecord(): void {
+    this.#stamp();
+    if (this.#batchStart === undefined && this.#file !== undefined) this.#appendChecksum(this.#file);
   }
 
   #stamp(): void {

@@ -17,7 +17,10 @@ export { PEERS_DIRECTORY };
 export const ACTIONLINT = join(PEERS_DIRECTORY, "actionlint/bin/actionlint");
 
 /** Returns the path of one of a peer's programs, such as valkey-cli. */
-export function peerProgram(peer: PeerName, program: "server" | "cli" | "benchmark" | "check-rdb"): string {
+export function peerProgram(
+  peer: PeerName,
+  program: "server" | "cli" | "benchmark" | "check-rdb" | "check-aof",
+): string {
   return join(PEERS_DIRECTORY, peer, "bin", `${peer}-${program}`);
 }
 

@@ -17,7 +17,6 @@ import { attempt, directoryOf, exists, isFile, problemOf, refuseSpecialFile, rem
 import { syncData, syncDirectory } from "../files/fsync.ts";
 import { journalOf } from "../journal.ts";
 import { crc32a } from "../hash.ts";
-import { builtin } from "../runtime.ts";
 import { fs, openPrivate } from "../files/file-system.ts";
 import { rewriteInPlace, withFile } from "./repair.ts";
 
@@ -68,7 +67,6 @@ export class SyncJournal {
   #isUsable = true;
   #isClosed = false;
   readonly #record = Buffer.alloc(MAX_RECORD_BYTES);
-  readonly #checksum = checksumOfRuntime();
   #number = 0;
   /** Offset of the next record. */
   #at = FIRST_AT;
@@ -143,7 +141,7 @@ export class SyncJournal {
       record.writeUInt32LE(to - from, 4);
       record.writeDoubleLE(++this.#number, 8);
       record.writeDoubleLE(from, 16);
-      record.writeUInt32LE(this.#checksum(record.subarray(4, length)), 0);
+      record.writeUInt32LE(crc32a(record, 4, length), 0);
       for (let at = 0; at < length;) at += fs.writeSync(this.file, record, at, length - at, this.#at + at);
     });
     this.#at += length;
@@ -166,14 +164,6 @@ export class SyncJournal {
   #closeIfIdle(): void {
     if (this.#preparing === 0) fs.closeSync(this.file);
   }
-}
-
-type Checksum = (bytes: Uint8Array) => number;
-
-/** Returns a CRC-32 function: the native one, or a fallback because Deno 2.0 has none. */
-function checksumOfRuntime(): Checksum {
-  const { crc32 }: { readonly crc32?: Checksum } = builtin("node:zlib");
-  return crc32 ?? ((bytes) => crc32a(bytes, 0, bytes.length));
 }
 
 /**
@@ -262,14 +252,13 @@ export interface JournalRecord {
 }
 
 function readRecords(journal: Buffer): readonly JournalRecord[] {
-  const checksum = checksumOfRuntime();
   const records: JournalRecord[] = [];
   let number: number | undefined;
   for (let at = FIRST_AT; at + HEAD_BYTES <= journal.length;) {
     const end = at + HEAD_BYTES + journal.readUInt32LE(at + 4);
     const isNext = number === undefined || journal.readDoubleLE(at + 8) === number + 1;
     if (!isNext || end > journal.length) break;
-    if (checksum(journal.subarray(at + 4, end)) !== journal.readUInt32LE(at)) break;
+    if (crc32a(journal, at + 4, end) !== journal.readUInt32LE(at)) break;
     number = journal.readDoubleLE(at + 8);
     records.push({ from: journal.readDoubleLE(at + 16), bytes: journal.subarray(at + HEAD_BYTES, end) });
     at = end;

@@ -24,6 +24,7 @@ import { run } from "../../support/process.ts";
 import { variants } from "../../support/repetitions.ts";
 import { type Flags, type Server, startRedis, startSubject } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
+import { withoutChecksums } from "../../support/persistence/aof-text.ts";
 
 const scope = fileScope();
 const STANDALONE: Flags = { "cluster-enabled": "no" };
@@ -135,7 +136,7 @@ describe("each server loads the AOF that the other wrote", () => {
 
 /**
  * Returns the names and contents of the files in the AOF directory. Omits the contents of RDB files, which
- * differ between servers.
+ * differ between servers, and slotmesh's checksums.
  */
 function filesOf({ dir }: Server): readonly (readonly [string, string])[] {
   const path = join(dir, "appendonlydir");
@@ -143,7 +144,7 @@ function filesOf({ dir }: Server): readonly (readonly [string, string])[] {
   const textOf = (name: string): string =>
     name.endsWith(".rdb") || statSync(join(path, name)).isDirectory()
       ? ""
-      : readFileSync(join(path, name), "latin1");
+      : withoutChecksums(readFileSync(join(path, name), "latin1"));
   return readdirSync(path)
     .toSorted()
     .map((name) => [name, textOf(name)]);

@@ -10,6 +10,7 @@ import { GATE, spin, startLongScript } from "../../support/scripting/long-script
 import { attachReplica, untilCaughtUp } from "../../support/replication/replication.ts";
 import { encodeRequest } from "../../support/resp.ts";
 import { type Flags, type Server, startSlotmesh } from "../../support/servers.ts";
+import { withoutChecksums } from "../../support/persistence/aof-text.ts";
 
 fileScope();
 let scope = new Scope();
@@ -86,7 +87,7 @@ describe("the AOF", () => {
     await client.must("EVAL", twoWrites("redis.set_repl(redis.REPL_AOF)"), 2, ...KEYS);
     const aof = await Bun.file(`${server.dir}/appendonlydir/appendonly.aof.1.incr.aof`).text();
     const unit = [["MULTI"], ["set", KEYS[0]!, "new"], ["set", KEYS[1]!, "new"], ["EXEC"]];
-    expect(aof).toEndWith(Buffer.concat(unit.map(encodeRequest)).toString());
+    expect(withoutChecksums(aof)).toEndWith(Buffer.concat(unit.map(encodeRequest)).toString());
   });
 });
 

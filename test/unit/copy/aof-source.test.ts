@@ -174,11 +174,24 @@ test("an incomplete end is left out and stays in the file, and other damage is r
 test("a command that fails stops the replay, unless a script has kept a write out of the AOF", async () => {
   const dir = nodeWith(["SET a text", "SET b 1; INCR a"]);
   expect(await failureOf(read(dir))).toMatch(/2\.incr\.aof, at byte 27: .* INCR that fails .* use a backup/);
-  appendFileSync(join(dir, INCREMENT), "#UNLOGGED\r\n");
+  appendFileSync(join(dir, INCREMENT), "#UNLOGGED-WRITES\r\n");
   expect(await read(dir)).toMatchObject({
     keys: { a: "text", b: "1" },
     gaps: [expect.stringContaining("1 command of")],
   });
+});
+
+test("a wrong checksum stops the replay, unless the replay ends before its batch", async () => {
+  const batch = (commands: string): string =>
+    `${logOf(commands).toString()}#CRC:${crc32(logOf(commands)).toString(16).padStart(8, "0")}\r\n`;
+  const intact = `#CRC:--------\r\n${batch("@200; SET a 1")}${batch("@201; SET b two; @202; SET c 3")}`;
+  const dir = nodeWith("");
+  writeFileSync(join(dir, INCREMENT), intact);
+  expect(await keysOf(dir, { untilSecond: 201 })).toEqual({ a: "1", b: "two" });
+  writeFileSync(join(dir, INCREMENT), intact.replace("two", "twO"));
+  for (const stop of [undefined, { untilSecond: 201 }])
+    expect(await failureOf(read(dir, stop))).toContain("is damaged at byte 66: the checksum");
+  expect(await keysOf(dir, { untilSecond: 200 })).toEqual({ a: "1" });
 });
 
 test("a damaged length is not mistaken for an incomplete end", async () => {

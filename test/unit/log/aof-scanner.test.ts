@@ -1,6 +1,8 @@
 // Tests the AOF scanner, which finds the end of the last complete command and rejects malformed input,
 // however the input is split into chunks.
 import { describe, expect, test } from "bun:test";
+import { crc32 } from "node:zlib";
+import { FENCE } from "../../../src/bucket/layout.ts";
 import { AofError, AofScanner } from "../../../src/log/aof-scanner.ts";
 import { type Random, seeded } from "../../support/random.ts";
 import { encodeRequest } from "../../support/resp.ts";
@@ -92,6 +94,20 @@ describe("malformed input is rejected with its offset", () => {
       expect((found as AofError).offset).toBe(offset);
     }
   });
+});
+
+test("checksums are verified for every chunk size, and a bucket's fence does not count", () => {
+  const sealed = (text: string): string => `${text}#CRC:${crc32(text).toString(16).padStart(8, "0")}\r\n`;
+  const long = request("SET", "long", "x".repeat(300));
+  const first = `${SET}#CRC:--------\r\n${sealed(SET + ANNOTATION + request("MULTI"))}`;
+  const text = first + sealed(long + request("EXEC")).replace("*1", `${Buffer.from(FENCE).toString()}*1`);
+  const requests = SET + SET + request("MULTI") + long + request("EXEC");
+  for (let length = 1; length <= text.length; length++) {
+    expect(scan(text, length)).toEqual({ requests, completeOffset: text.length, isComplete: true });
+    expect(() => scan(text.replace("xx", "xy"), length)).toThrow(
+      expect.objectContaining({ offset: first.length }),
+    );
+  }
 });
 
 test("a corrupt file gives the same end offset or error offset for every chunk size", () =>

@@ -1,6 +1,7 @@
 // Tests AofStream, which buffers the commands to be appended to the AOF.
 import { expect, test } from "bun:test";
 import { AofStream } from "../../../src/log/aof-stream.ts";
+import { withoutChecksums } from "../../support/persistence/aof-text.ts";
 import { encodeRequest } from "../../support/resp.ts";
 
 const SET = encodeRequest(["SET", "k", "v"]);
@@ -9,7 +10,9 @@ const EXEC = encodeRequest(["EXEC"]);
 function drain(stream: AofStream): string {
   const text = Buffer.concat(stream.pieces()).toString();
   stream.markWritten(text.length);
-  return text.replaceAll(/[*$]\d+\r\n/g, "").replaceAll("\r\n", " ");
+  return withoutChecksums(text)
+    .replaceAll(/[*$]\d+\r\n/g, "")
+    .replaceAll("\r\n", " ");
 }
 
 test("the stream is empty before begin() and after stop()", () => {

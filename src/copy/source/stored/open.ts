@@ -30,8 +30,8 @@ import { isGzip, readHead, readRdbFile } from "./rdb-file.ts";
 /** The first RDB version that ends with a checksum. */
 const CHECKSUM_VERSION = 5;
 const CHECKSUM_BYTES = 8;
-/** A command, a timestamp annotation, or a line of a manifest. */
-const AOF_START = /^(\*\d+\r\n|#TS:|(\xef\xbb\xbf)?file \S.* seq \d)/;
+/** A command, an annotation, or a line of a manifest. */
+const AOF_START = /^(\*\d+\r\n|#(TS:|CRC:|UNLOGGED)|(\xef\xbb\xbf)?file \S.* seq \d)/;
 
 /**
  * Like `openStored`, but also accepts an `s3://` URL, or AOFs, which it replays. Rejects with an OperatorError, a

@@ -152,13 +152,13 @@ export abstract class AofReplay implements DataReader {
   /** @param bytes the tail of the input so far */
   #scan(bytes: Uint8Array): void {
     this.#scanner ??= new AofScanner(
-      (requests, endsAt) => this.#run(requests, endsAt),
+      (requests, offsetAt) => this.#run(requests, offsetAt),
       this.#fedBytes - bytes.length,
     );
     this.#scanner.feed(bytes);
   }
 
-  #run(requests: Uint8Array, endsAt: number): void {
+  #run(requests: Uint8Array, offsetAt: (bytesBeforeEnd: number) => number): void {
     const { changes, dispatcher, keyspace } = this.parts;
     const client = (this.#client ??= this.#createClient());
     changes.log.isMuted = true;
@@ -168,9 +168,9 @@ export abstract class AofReplay implements DataReader {
     if (this.#unsupported !== undefined)
       throw new AofCommandError(
         `the file contains ${this.#unsupported.what}`,
-        endsAt - this.#unsupported.bytesBeforeEnd,
+        offsetAt(this.#unsupported.bytesBeforeEnd),
       );
-    if (client.isFinishing) throw new AofError("a command cannot be parsed", endsAt);
+    if (client.isFinishing) throw new AofError("a command cannot be parsed", offsetAt(0));
   }
 
   #createClient(): ClientConnection {

@@ -327,6 +327,7 @@ export class AofWriter {
     const before = file.sizeBytes;
     if (stream.length === 0) return;
     stream.markPosition();
+    stream.endBatch();
     if (this.writeDelayMs > 0) blockMs(this.writeDelayMs);
     const beganAtMs = this.host.nowMs();
     try {

@@ -108,6 +108,7 @@ export class BucketWriter {
   /** See `BucketLink`. */
   onIncrement(increment: AofPart, fileOffset: number): void {
     const { aof, tailFrom } = this.parts;
+    aof.stream.endBatch(); // the checksum belongs to the previous increment
     if (this.#increments.length === 0 && tailFrom !== undefined)
       this.shipper.resume(readFrom(aof.files.pathOf(increment), tailFrom));
     const listed = this.#increments.filter(

@@ -150,9 +150,11 @@ export class Shipper {
     if (reader === undefined || this.#logOrigin === undefined) return undefined;
     const { position } = reader;
     this.#cuts = this.#cuts.filter((cut) => cut > position);
-    const to = this.#cuts[0] ?? stream.completeEnd;
     const isUrgent = this.#requestedTo > position || this.unsealedBytes >= FULL_ENTRY_BYTES;
-    if (to <= position || !(isUrgent || monotonicMs() - this.#sealedAtMs >= SHIP_EVERY_MS)) return undefined;
+    if (!isUrgent && monotonicMs() - this.#sealedAtMs < SHIP_EVERY_MS) return undefined;
+    stream.endBatch(); // otherwise the file would gain a checksum, and seem to have writes that the bucket lacks
+    const to = this.#cuts[0] ?? stream.completeEnd;
+    if (to <= position) return undefined;
     const entry = this.#entryOf(firstBytes(stream.peekAll(reader), to - position), to);
     stream.advance(reader, to - position);
     if (to === stream.end) this.#sealedAtMs = monotonicMs();

@@ -128,7 +128,8 @@ test("a truncated increment stops the start until the later increment is emptied
     await server.must("BGREWRITEAOF");
     await server.must("SET", "later", "3");
     server.kill();
-    server.volume.write(INCREMENT, server.volume.read(INCREMENT)!.subarray(0, -3));
+    const intact = server.volume.read(INCREMENT)!;
+    server.volume.write(INCREMENT, intact.subarray(0, intact.lastIndexOf("#CRC") - 3));
     await expectStartToFail(sim, server);
     expect(sim.lines.join("\n")).toContain("the truncated file is not the last file");
     server.volume.write(INCREMENT.replace(".1.", ".2."), Buffer.alloc(0));

@@ -176,7 +176,10 @@ const EDITS: Record<string, [path: string, edit: (text: string) => string]> = {
     INCREMENT,
     (text) => `${text}*3\r\n$5\r\nRPUSH\r\n$4\r\nlist\r\n$1\r\nx\r\n`,
   ],
-  "an AOF that was edited in place": [INCREMENT, (text) => text.replace("original", "modified")],
+  "an AOF that was edited in place": [
+    INCREMENT,
+    (text) => text.replace("original", "modified").replaceAll(/(?<=#CRC:).{8}/g, "--------"),
+  ],
   "a damaged position": [POSITION, (text) => text.replace('"database":3', '"database":4')],
   "an empty position file": [POSITION, () => ""],
 };

@@ -5,6 +5,7 @@ import { variants } from "../../../support/repetitions.ts";
 import { rootOf } from "../../io/simulation.ts";
 import { SetWriter, withAcks } from "./support/set-writer.ts";
 import { bedScenario, DURABLE, type Layout, NODE_TIMEOUT_MS, type Testbed } from "./support/testbed.ts";
+import { withoutChecksums } from "../../../support/persistence/aof-text.ts";
 
 /** The bound of docs/operators/acknowledged-writes.md. */
 const PROGRESS_MS = 4 * NODE_TIMEOUT_MS + 10_000;
@@ -270,7 +271,10 @@ bedScenario(
       for (const path of volume.list().filter((each) => each.includes(".incr.")))
         volume.write(
           path,
-          Buffer.from(volume.read(path)!.toString("latin1").replaceAll("#ACK", "#OLD"), "latin1"),
+          Buffer.from(
+            withoutChecksums(volume.read(path)!.toString("latin1")).replaceAll("#ACK", "#OLD"),
+            "latin1",
+          ),
         );
     bed.restart("m0", "r0a", "r0b");
     expect(await writer.untilAcked(PROGRESS_MS)).toBe("m0");

@@ -92,7 +92,10 @@ export class AofHistory {
         await this.#scanFile(file, decoder, onRead);
       } catch (error) {
         if (!(error instanceof AofError)) throw error;
-        if (this.afterUntil === undefined) throw damaged(file, error.offset, error.message);
+        const cut = this.afterUntil;
+        // A wrong checksum also concerns the commands before it.
+        if (cut === undefined || (cut.file === file && error.offset < cut.offset))
+          throw damaged(file, error.offset, error.message);
         return; // the replay ends before the damage
       }
     }

@@ -526,8 +526,8 @@ test("the synced offset covers only data written before the last successful fsyn
   const host = new FakeHost("everysec");
   const { file, stream, writer } = host;
   host.set("1");
-  const first = stream.end;
   await nextIteration();
+  const first = stream.end;
   expect(writer.syncedTo).toBe(0);
   host.ms += 1000;
   writer.tick();

@@ -16,6 +16,7 @@ import { lockFile } from "../../../../../src/io/lock.ts";
 import type { Node } from "../../../../../src/server/node.ts";
 import { RetryLimit } from "../../../../../src/server/persistence/aof/retry-limit.ts";
 import { copyAof } from "../../../../support/persistence/aof-copy.ts";
+import { withoutChecksums } from "../../../../support/persistence/aof-text.ts";
 import { runFuzzer } from "../../../../support/fuzz/fuzzer.ts";
 import { fileScope } from "../../../../support/cleanup.ts";
 import { eventually } from "../../../../support/eventually.ts";
@@ -102,7 +103,7 @@ test("a key with a past expiry time exists for later commands in the AOF, and is
   peer.submit("SET", "other", "1");
   node.aof.finish();
   const path = join(node.directory, "appendonlydir", "appendonly.aof.1.incr.aof");
-  const written = readFileSync(path, "latin1");
+  const written = withoutChecksums(readFileSync(path, "latin1"));
   const past = written.replace(/(\r\n\$4\r\nlist\r\n\$13\r\n)\d{13}/, "$11000000000000");
   expect(past).not.toBe(written);
   writeFileSync(path, past, "latin1");

@@ -78,6 +78,6 @@ test.each([
 });
 
 test("an unlogged write excuses no earlier failure", () => {
-  const content = Buffer.concat([logOf("SET k v; INCR k"), Buffer.from("#UNLOGGED\r\n")]);
+  const content = Buffer.concat([logOf("SET k v; INCR k"), Buffer.from("#UNLOGGED-WRITES\r\n")]);
   expect(() => loadDump(nodeWith([content]))).toThrow("a INCR that fails here");
 });
