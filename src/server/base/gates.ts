@@ -61,8 +61,6 @@ export const NEEDS_SUBSCRIBERS = 134217728;
 export const NEEDS_NO_HANDOVER = 268435456;
 /** Closed while a replica may lack commands. Needed by the writes that Redis 7.0 without modules would skip. */
 export const NEEDS_CAPABLE_REPLICAS = 1073741824;
-/** Closed while too much output and log waits for the disk. See execution/disk-backpressure.ts. */
-export const NEEDS_BARRIER_ROOM = 536870912;
 /** Closed while faults are injected. */
 export const NEEDS_NO_FAULT = 262144;
 /** Closed while any of SCRIPT_FLAG_GATES is. A script's flags decide which of those it needs. */
@@ -170,7 +168,6 @@ function needsOf(flags: number): number {
     ((flags & flagBit.loading) === 0 ? NEEDS_LOADED : 0) |
     (writes || (flags & flagBit.may_replicate) !== 0 ? NEEDS_WRITES_UNPAUSED : 0) |
     NEEDS_UNPAUSED |
-    NEEDS_BARRIER_ROOM |
     NEEDS_NO_FAULT |
     NEEDS_SETTINGS |
     NEEDS_OWN_ADDRESS |

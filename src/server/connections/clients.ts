@@ -49,7 +49,6 @@ export class Clients implements ClientHost {
   readonly certificateUnmatched = new Emitter<[ClientConnection, string]>();
   /** Upward links. */
   frame!: Pick<ClientHost, "flushLog">;
-  backpressure!: { check(): void };
   dispatcher!: ClientHost["dispatcher"];
   /** Upward link to the cluster bus, whose connections count towards `maxclients`. */
   bus: { readonly connectionCount: number } | undefined;
@@ -168,7 +167,6 @@ export class Clients implements ClientHost {
 
   flushLog(): void {
     this.frame.flushLog();
-    this.backpressure.check();
   }
 
   limitsOutput(client: ClientConnection): boolean {

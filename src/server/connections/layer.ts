@@ -47,7 +47,7 @@ export function createConnections({ base }: { readonly base: BaseLayer }): Conne
   });
   const tlsPorts = new Ports({ config, directory, domain, log }, tlsOptions);
 
-  links.declare(clients, "frame", "backpressure", "dispatcher", "bus");
+  links.declare(clients, "frame", "dispatcher", "bus");
   links.declare(generations, "frame");
   links.declare(replyBarrier.aof, "isFailing");
   links.declare(logs, "aof");

@@ -1,7 +1,7 @@
 /** The end offsets of the replication backlog and of the AOF. A client records them after its writes. */
 export class Logs {
   /** Upward link. */
-  aof!: { readonly loggedTo: number; readonly waitingBytes: number };
+  aof!: { readonly loggedTo: number };
 
   constructor(readonly backlog: { readonly end: number }) {}
 }

@@ -7,7 +7,6 @@ import type { Slice } from "../../resp/reply.ts";
 import {
   NEEDS_ACKS,
   NEEDS_AUTH,
-  NEEDS_BARRIER_ROOM,
   NEEDS_CAPABLE_REPLICAS,
   NEEDS_DATABASE,
   NEEDS_DISK,
@@ -36,7 +35,6 @@ import {
   REDIRECT_GATES,
 } from "../base/gates.ts";
 import type { ClientConnection } from "../connections/client.ts";
-import type { DiskBackpressure } from "./disk-backpressure.ts";
 import type { RequestFaults } from "./faults.ts";
 import type { Preparations } from "./preparation/preparations.ts";
 import type { RouteRejection, Router } from "./router.ts";
@@ -45,7 +43,7 @@ import type { NodeTransactions } from "./transactions.ts";
 import { mayRevealUnlogged } from "./unlogged-reads.ts";
 import type { Parts } from "./parts.ts";
 
-/** The verdict that the request is deferred, usually for an incremental preparation, and will run afterwards. */
+/** The verdict that the request is being prepared incrementally and will run afterwards. */
 export const PREPARING = Symbol("preparing");
 
 /** The snapshots in progress. They must save a key before a request changes it. */
@@ -80,7 +78,6 @@ interface AdmissionParts extends Parts<
   | "tracking"
 > {
   readonly scripting: { readonly busy: ReplyError | undefined };
-  readonly backpressure: DiskBackpressure;
   readonly router: Router;
   readonly transactions: NodeTransactions;
   readonly faults: RequestFaults;
@@ -154,7 +151,6 @@ export class Admission {
     const conflict = (closed & NEEDS_OWN_ADDRESS) === 0 ? undefined : this.address?.check(id, client);
     if (conflict !== undefined) return conflict;
     if ((closed & PAUSE_GATES) !== 0) return POSTPONE;
-    if ((closed & NEEDS_BARRIER_ROOM) !== 0 && this.parts.backpressure.defers(id, client)) return PREPARING;
     if ((closed & NEEDS_NO_HANDOVER) !== 0 && !client.isWatching && client.transaction === undefined)
       return POSTPONE;
     if ((closed & NEEDS_SUBSCRIBERS) !== 0 && this.subscribers.postpones(id, client)) return POSTPONE;

@@ -9,7 +9,6 @@ import { Admission } from "./admission.ts";
 import { CallTimer } from "./call-timer.ts";
 import { type CommandLogs, createCommandLogs } from "./command-log.ts";
 import { CommandRunner } from "./command-runner.ts";
-import { DiskBackpressure } from "./disk-backpressure.ts";
 import { Dispatcher } from "./dispatch.ts";
 import { Exec } from "./exec.ts";
 import { RequestFaults } from "./faults.ts";
@@ -309,11 +308,8 @@ function createChecks(
     trims,
   });
   const faults = new RequestFaults({ gates, memory, router, table });
-  const backpressure = new DiskBackpressure({ args, gates, logs, replyBarrier, status, table });
-  links.connect(clients, "backpressure", backpressure);
   const admission = new Admission({
     args,
-    backpressure,
     keys,
     clients,
     conditions,
