@@ -395,6 +395,10 @@ export interface Replication {
     /** The newest RDB version of a stream that every connected replica reads. */
     readonly streamRdbVersion: number;
     applySetting(client: Client, setting: ReplicaSetting): void;
+    /** Returns the reply to REPLCONF CHALLENGE. */
+    challenge(client: Client): string;
+    /** Handles REPLCONF PROOF, which has no reply. */
+    handleProof(client: Client, proof: string): void;
     /** Starts the client's sync. `request` is undefined for SYNC, which gets no status line before the RDB. */
     attach(client: Client, request: PsyncRequest | undefined, reply: Reply): void;
     /** Handles REPLCONF ACK. A replica may add the offset that it has fsynced, and the keys that it has yet to index. */

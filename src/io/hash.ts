@@ -1,4 +1,5 @@
-// Hash functions, HMAC and constant-time comparison.
+// Hash functions, HMAC, X25519 and constant-time comparison.
+import { Buffer } from "node:buffer";
 import { plainBytes } from "../resp/copies.ts";
 import { builtin, runtimeName } from "./runtime.ts";
 
@@ -33,6 +34,25 @@ export function hmac(key: Uint8Array, ...parts: readonly Uint8Array[]): Uint8Arr
   const made = builtin("node:crypto").createHmac("sha256", key);
   for (const part of parts) made.update(part);
   return plainBytes(made.digest());
+}
+
+/** The DER encoding of an X25519 key, up to its 32 bytes. */
+const PRIVATE_KEY_HEADER = "302e020100300506032b656e04220420";
+const PUBLIC_KEY_HEADER = "302a300506032b656e032100";
+
+/** Multiplies a point by a secret. All values have 64 hexadecimal digits. Returns undefined for a point of small order. */
+export function x25519(secret: string, point: string): string | undefined {
+  const { createPrivateKey, createPublicKey, diffieHellman } = builtin("node:crypto");
+  const der = (text: string) => ({ key: Buffer.from(text, "hex"), format: "der" }) as const;
+  const privateKey = createPrivateKey({ ...der(PRIVATE_KEY_HEADER + secret), type: "pkcs8" });
+  try {
+    const publicKey = createPublicKey({ ...der(PUBLIC_KEY_HEADER + point), type: "spki" });
+    const product = diffieHellman({ privateKey, publicKey });
+    // For such a point, Deno returns zeros, and Bun and Node throw.
+    return product.some((byte) => byte !== 0) ? product.toString("hex") : undefined;
+  } catch {
+    return undefined;
+  }
 }
 
 /** Compares two secrets of equal length in constant time. */

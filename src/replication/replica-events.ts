@@ -28,8 +28,8 @@ export interface ReplicaContext {
    * address. Undefined outside cluster mode.
    */
   readonly masterId: string | undefined;
-  /** The `REPLCONF capa` value that proves the passwords of this replica (acl/replica-proofs.ts), if it needs one. */
-  readonly proofs?: string | undefined;
+  /** True if this replica asks for a challenge, to prove its passwords (server/replication/replica-proofs.ts). */
+  readonly needsProof?: boolean;
   /** With `cluster-write-acks`, the text of EPOCHS_CAPABILITY. */
   readonly epochs?: string | undefined;
   /** True if this replica has data, and the cluster bus does not confirm that the master still has its address. */
@@ -89,6 +89,8 @@ export type ReplicaEffect =
   | { readonly type: "connect"; readonly host: string; readonly port: number }
   | { readonly type: "send"; readonly bytes: Uint8Array }
   | { readonly type: "disconnect" }
+  /** The master's reply to REPLCONF CHALLENGE. */
+  | { readonly type: "challenge"; readonly text: string }
   /** An RDB transfer starts. Once the RDB is loaded, the data has this replication ID and offset. */
   | {
       readonly type: "rdbStart";

@@ -49,6 +49,7 @@ const BACKOFF_FACTOR = 4;
 const BACKOFF_MAX_MS = 60_000;
 const LOAD_FAILED = "Failed trying to load the MASTER synchronization DB: ";
 const VERSION_REQUEST = "REPLCONF version";
+const CHALLENGE_REQUEST = "REPLCONF challenge";
 const ACK_EVERY_MS = 1000;
 /**
  * Silence after which a replica that is not online probes its link. It must be well above the second between a
@@ -342,9 +343,7 @@ export class ReplicaMachine {
     if (password !== undefined) ask("AUTH", "AUTH", ...(user === undefined ? [] : [user]), password);
     ask("REPLCONF listening-port", "REPLCONF", "listening-port", port);
     if (announceIp !== undefined) ask("REPLCONF ip-address", "REPLCONF", "ip-address", announceIp);
-    const { proofs } = this.context;
     const own = [
-      ...(proofs === undefined ? [] : ["capa", proofs]),
       ...(member === undefined ? [] : ["capa", MEMBER_CAPABILITY + member]),
       ...(masterId === undefined ? [] : ["capa", MASTER_CAPABILITY + masterId]),
       ...(epochs === undefined ? [] : ["capa", EPOCHS_CAPABILITY + epochs]),
@@ -353,6 +352,7 @@ export class ReplicaMachine {
         : ["capa", PINNED_CAPABILITY + pinnedDatabases, "capa", DATABASE_INDEXES_CAPABILITY]),
     ];
     ask("REPLCONF capa", "REPLCONF", ...CAPABILITY_ARGUMENTS, ...own);
+    if (this.context.needsProof === true) ask(CHALLENGE_REQUEST, "REPLCONF", "challenge", 1);
     // Without this, Valkey refuses a full sync of data with expiring hash fields. Redis rejects the option.
     ask(VERSION_REQUEST, "REPLCONF", "version", `${VALKEY_FORMAT_RELEASE}.0.0`);
     this.#phase = { name: "replconf", pendingReplies };
@@ -360,7 +360,10 @@ export class ReplicaMachine {
 
   #onHandshakeReply(pendingReplies: string[], line: string): void {
     const asked = pendingReplies.shift();
-    if (line.startsWith("-") && asked !== VERSION_REQUEST) {
+    if (asked === CHALLENGE_REQUEST) {
+      // Other servers reject the request.
+      if (line.startsWith("+")) this.#effects.push({ type: "challenge", text: line.slice(1) });
+    } else if (line.startsWith("-") && asked !== VERSION_REQUEST) {
       if (asked === "AUTH")
         return this.#fail(`Unable to AUTH to MASTER (check masteruser and masterauth): ${line}`, "warning");
       this.#log("notice", `(Non critical) Master does not understand ${asked}: ${line}`);

@@ -49,6 +49,10 @@ export function replconf(ctx: Context, args: Args, reply: Reply): void {
   if (args.count % 2 === 0) throw SYNTAX;
   const { replication } = ctx.server;
   if (args.count === 3 && args.is(1, "WRITE-HOLD")) return holdWrites(ctx, numberAt(args, 2), reply);
+  if (args.count === 3 && args.is(1, "CHALLENGE"))
+    return reply.simple(replication.master.challenge(ctx.client));
+  if (args.count === 3 && args.is(1, "PROOF"))
+    return replication.master.handleProof(ctx.client, args.latin1(2));
   for (let i = 1; i < args.count; i += 2) {
     if (args.is(i, "ACK")) {
       const offset = args.number(i + 1);

@@ -1,10 +1,8 @@
 // FAILOVER swaps the roles of a master and a replica without losing writes. The master pauses writes until
 // the replica has caught up, becomes its replica, and promotes it with `PSYNC ... FAILOVER`. Neither node
 // accepts writes until the reply, so there are never two masters.
-import { mayReceiveLogin } from "../../acl/replica-proofs.ts";
 import type { Users } from "../../acl/users.ts";
 import type { Config } from "../../config/config.ts";
-import { bytesOf } from "../../resp/byte-text.ts";
 import type { FailoverRequest } from "../../commands/context.ts";
 import { after, soon, type Timer } from "../../io/clock.ts";
 import {
@@ -28,6 +26,7 @@ import type { AckWaiters } from "./ack-waiters.ts";
 import type { ReplicationMaster } from "./master.ts";
 import type { ReplicationReplica } from "./replica.ts";
 import type { RoleTransitions } from "./role-transitions.ts";
+import { masterauthHashes, mayReceiveLogin } from "./replica-proofs.ts";
 import type { ReplicationState } from "./state.ts";
 
 interface FailoverParts {
@@ -125,8 +124,7 @@ export class CoordinatedFailover {
     if (target !== undefined)
       return replicas.filter(({ ip, port }) => ip === target.host && port === target.port);
     const { config, users } = this.parts;
-    const password = config.text("masterauth");
-    const hashes = password === "" ? [] : [users.environment.hashPassword(bytesOf(password))];
+    const hashes = masterauthHashes(users, config.text("masterauth"));
     const verified = replicas.filter((link) => mayReceiveLogin(users, link, hashes));
     // A replica acknowledges the commands that it has skipped, so its offset does not show that it lacks keys.
     const confirmed = verified.filter((link) => link.phase === "online" && !types.mayLack(link));

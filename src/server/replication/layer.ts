@@ -95,6 +95,7 @@ export function createReplication(lower: LowerLayers): ReplicationLayer {
     role,
     state,
     stats,
+    users,
     writeHold,
   });
   const waiters = new AckWaiters({ aof, backlog, blockedClients, changes, config, master });
@@ -119,7 +120,6 @@ export function createReplication(lower: LowerLayers): ReplicationLayer {
       storedCatalog,
     },
   );
-  lower.access.acl.usersChanged.on(() => (replica.mayHaveNewProofs = true));
   longScripts.suspended.on(() => replica.pauseInput());
   longScripts.finished.on(() => replica.resumeInput());
 

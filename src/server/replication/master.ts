@@ -1,7 +1,7 @@
 // The master side: accepts PSYNC and SYNC, and sends the RDB and the backlog to each replica. It also serves
 // the chained replicas of a replica.
 import { RDB_VERSION_NEWEST } from "../../../assembly/rdb/format.ts";
-import { PROOFS_CAPABILITY } from "../../acl/replica-proofs.ts";
+import type { Users } from "../../acl/users.ts";
 import type { Client, ReplicaSetting } from "../../commands/context.ts";
 import { soon, steadyMs } from "../../io/clock.ts";
 import { DiskError } from "../../io/disk.ts";
@@ -29,6 +29,7 @@ import type { FullSyncScheduler } from "./full-sync-scheduler.ts";
 import type { ReplicaFeatures } from "./replica-features.ts";
 import { streamVersionOf } from "./replica-formats.ts";
 import { ReplicaLink } from "./replica-link.ts";
+import { Challenge, provableHashes } from "./replica-proofs.ts";
 import type { ReplicaTypes } from "./replica-types.ts";
 import { ACK_EVERY_MS, WriteAcks, type WriteAcksParts } from "./write-acks.ts";
 import type { WriteHold } from "./write-hold.ts";
@@ -50,6 +51,7 @@ interface MasterParts extends WriteAcksParts {
   readonly keys: Keys;
   readonly log: Log;
   readonly stats: Stats;
+  readonly users: Users;
   readonly writeHold: WriteHold;
 }
 
@@ -150,7 +152,6 @@ export class ReplicationMaster {
           link.pinnedDatabases = Number(fact.name.slice(PINNED_CAPABILITY.length)) || 0;
         if (fact.name.startsWith(MEMBER_CAPABILITY))
           link.member = parseReplicaIdentity(fact.name.slice(MEMBER_CAPABILITY.length));
-        if (fact.name.startsWith(PROOFS_CAPABILITY)) link.proofs = fact.name.slice(PROOFS_CAPABILITY.length);
         if (fact.name.startsWith(MASTER_CAPABILITY))
           link.masterId = fact.name.slice(MASTER_CAPABILITY.length);
         if (fact.name.startsWith(EPOCHS_CAPABILITY))
@@ -168,6 +169,26 @@ export class ReplicationMaster {
       default:
         fact satisfies never;
     }
+  }
+
+  challenge(client: Client): string {
+    const link = this.#linkOf(connectionOf(client));
+    return (link.challenge ??= new Challenge(this.#provableHashes, link.user)).text;
+  }
+
+  handleProof(client: Client, proof: string): void {
+    this.#links.get(client.id)?.challenge?.accept(proof);
+  }
+
+  /** Makes replicas reconnect after this node has got a new password, because only the handshake has a challenge. */
+  renewChallenges(): void {
+    for (const { challenge, client, phase } of this.#links.values())
+      if (phase === "online" && challenge?.needsRenewal(this.#provableHashes) === true)
+        client.close("the replica must reconnect to prove a new password");
+  }
+
+  get #provableHashes(): readonly string[] {
+    return provableHashes(this.parts.users, this.parts.config.text("masterauth"));
   }
 
   attach(caller: Client, request: PsyncRequest | undefined, reply: Reply): void {

@@ -13,6 +13,7 @@ import { LinkSilence } from "../../replication/link-silence.ts";
 import type { ClientConnection } from "../connections/client.ts";
 import type { FullSyncReader } from "./full-sync.ts";
 import type { Totals } from "../base/stats.ts";
+import type { Challenge } from "./replica-proofs.ts";
 
 /** A replica whose socket accepts nothing for this long is stuck, and no longer throttles a full sync. */
 const STUCK_MS = 1000;
@@ -58,8 +59,8 @@ export class ReplicaLink implements ConnectedReplica {
   masterId: string | undefined;
   /** Replicas of earlier releases report no epochs. */
   epochs: KnownEpochs = { listEpoch: 0, masterEpoch: 0 };
-  /** See replica-proofs.ts. */
-  proofs = "";
+  /** Set if the replica has sent REPLCONF CHALLENGE. */
+  challenge: Challenge | undefined;
   rdbOnly = false;
   withoutKeys = false;
   /** True if the link takes the snapshot at the end of a write hold. It shares no sync. */

@@ -13,13 +13,14 @@ import { formatEpochs, formatReplicaIdentity } from "../../replication/in-sync-r
 import { ReplicaMachine } from "../../replication/replica.ts";
 import type { ReplicaEffect, ReplicaEvent } from "../../replication/replica-events.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
+import { encodeRequest } from "../../resp/encode.ts";
 import { Emitter } from "../base/emitter.ts";
 import { READY } from "../connections/client-state.ts";
 import type { LoadProgress } from "../persistence/stepped-load.ts";
 import { LinkStatistics } from "./link-statistics.ts";
 import { ReplicaLoader, type ReplicaLoaderParts } from "./replica-loader.ts";
 import { SyncedOffset } from "./synced-offset.ts";
-import { PROOFS_CAPABILITY, replicaProofsOf } from "../../acl/replica-proofs.ts";
+import { isAdministrator, provableHashes, Prover } from "./replica-proofs.ts";
 import { DEFAULT_USER, type Users } from "../../acl/users.ts";
 import type { Config } from "../../config/config.ts";
 import type { Log } from "../../io/serving/log.ts";
@@ -49,17 +50,8 @@ interface ReplicaParts {
   readonly users: Users;
 }
 
-/** The bus authenticates the members of a cluster. */
-function proofsOf({
-  config,
-  state,
-  users,
-}: Pick<ReplicaParts, "config" | "state" | "users">): string | undefined {
-  const proofs = state.isClusterMember
-    ? ""
-    : replicaProofsOf(users, config.text("masteruser") || DEFAULT_USER);
-  return proofs === "" ? undefined : PROOFS_CAPABILITY + proofs;
-}
+const announcedPort = (config: Config): number =>
+  config.number("replica-announce-port") || config.replicationPort;
 
 const closedEvent = ({ tls }: Connection): ReplicaEvent => ({
   type: "closed",
@@ -72,9 +64,8 @@ export class ReplicationReplica {
   readonly failoverReplied = new Emitter<[refusal: string | undefined]>();
   /** Set by the cluster to stop acknowledgements while another replica may be promoted. */
   isFenced = false;
-  /** Set when the users change. */
-  mayHaveNewProofs = false;
-  #sentProofs: string | undefined;
+  /** Set once the master has sent a challenge on the current link. */
+  #prover: Prover | undefined;
   /** Since the current master was set. */
   link = new LinkStatistics();
   #connection: Connection | undefined;
@@ -94,7 +85,7 @@ export class ReplicationReplica {
     private readonly parts: ReplicaParts,
     private readonly loaderParts: ReplicaLoaderParts,
   ) {
-    const { aof, backlog, config, persistence, state, stream } = parts;
+    const { aof, backlog, config, persistence, state, stream, users } = parts;
     const synced = (this.#synced = new SyncedOffset(parts));
     // An ACK must not cover writes that `appendfsync always` has not stored. Once the link has a client, its
     // ACKs wait for the next fsync like any reply.
@@ -102,7 +93,6 @@ export class ReplicationReplica {
       this.isFenced || (stream.client === undefined ? aof.isBehind : aof.lacksBase);
     const isReading = (): boolean =>
       this.#connection?.isPaused !== true && (stream.client?.state ?? READY) === READY;
-    const takeProofs = (): string | undefined => (this.#sentProofs = proofsOf(parts));
     const bytesIfSet = (value: string): Uint8Array | undefined => (value === "" ? undefined : bytesOf(value));
     this.machine = new ReplicaMachine({
       get replId() {
@@ -121,7 +111,7 @@ export class ReplicationReplica {
         return persistence.isLoading;
       },
       get port() {
-        return config.number("replica-announce-port") || config.replicationPort;
+        return announcedPort(config);
       },
       get announceIp() {
         return bytesIfSet(config.text("replica-announce-ip"));
@@ -132,8 +122,10 @@ export class ReplicationReplica {
       get password() {
         return bytesIfSet(config.text("masterauth"));
       },
-      get proofs() {
-        return takeProofs();
+      get needsProof() {
+        // The bus authenticates the members of a cluster.
+        const user = users.get(config.text("masteruser") || DEFAULT_USER);
+        return !state.isClusterMember && !isAdministrator(users, user);
       },
       get timeoutMs() {
         return config.number("repl-timeout") * 1000;
@@ -219,12 +211,18 @@ export class ReplicationReplica {
     if (this.#getAckOffset !== undefined) this.#sendAck();
   }
 
-  /** Reconnects if the passwords have changed, because only the handshake carries their proofs. */
-  renewProofs(): void {
-    if (!this.mayHaveNewProofs || !this.machine.isOnline) return;
-    this.mayHaveNewProofs = false;
-    if (proofsOf(this.parts) !== this.#sentProofs)
-      this.feed({ type: "closed", reason: "the passwords of this replica have changed" });
+  /** Answers the master's challenge, and again whenever the passwords of this replica have changed. */
+  sendProof(): void {
+    const { config, users } = this.parts;
+    const proof = this.#prover?.takeProof(provableHashes(users, config.text("masterauth")));
+    if (proof !== undefined) this.#connection?.send(encodeRequest(["REPLCONF", "PROOF", proof]));
+  }
+
+  #onChallenge(challenge: string): void {
+    const { config } = this.parts;
+    const ip = config.text("replica-announce-ip") || (this.#connection?.localAddress ?? "");
+    this.#prover = new Prover(challenge, { ip, port: announcedPort(config) });
+    this.sendProof();
   }
 
   /**
@@ -269,6 +267,8 @@ export class ReplicationReplica {
         return this.#connection?.send(effect.bytes);
       case "disconnect":
         return this.#disconnect();
+      case "challenge":
+        return this.#onChallenge(effect.text);
       case "rdbStart":
         return this.#startLoad(effect);
       case "rdbData":
@@ -329,6 +329,7 @@ export class ReplicationReplica {
     this.#attempt++;
     this.#loader?.abandon();
     this.#loader = undefined;
+    this.#prover = undefined;
     this.parts.stream.close();
     this.#connection?.close();
     this.#connection = undefined;

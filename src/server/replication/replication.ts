@@ -7,7 +7,6 @@ import type { AckWaiters } from "./ack-waiters.ts";
 import type { CoordinatedFailover } from "./coordinated-failover.ts";
 import { replicationFields } from "./replica-status.ts";
 import type { RoleTransitions } from "./role-transitions.ts";
-import { mayReceiveLogin, type ReplicaCredentials } from "../../acl/replica-proofs.ts";
 import type { User, Users } from "../../acl/users.ts";
 import type { Config } from "../../config/config.ts";
 import type { Backlog } from "../../replication/backlog.ts";
@@ -17,6 +16,7 @@ import type { NodeRole } from "../base/role.ts";
 import type { NodeAof } from "../persistence/aof/aof.ts";
 import type { ReplicationMaster } from "./master.ts";
 import type { ReplicationReplica } from "./replica.ts";
+import { mayReceiveLogin, type ReplicaCredentials } from "./replica-proofs.ts";
 import type { SavedAckState } from "./saved-ack-state.ts";
 import type { SavedPosition } from "./saved-position.ts";
 import type { ReplicationState } from "./state.ts";
@@ -72,11 +72,13 @@ export class NodeReplication implements Replication {
     let ticks = 0;
     this.#timer = every(TICK_MS, () => {
       if (role.isReplica) {
-        this.replica.renewProofs();
         this.replica.feed({ type: "tick" });
         warnOfVectorUpdates(this.parts, this.state);
       }
-      if (++ticks % IDLE_TICKS !== 0 && cron.isIdle) return;
+      if (++ticks % IDLE_TICKS === 0) {
+        this.replica.sendProof();
+        this.master.renewChallenges();
+      } else if (cron.isIdle) return;
       this.master.tick();
       conditions.replicaLagChanged.emit();
     });

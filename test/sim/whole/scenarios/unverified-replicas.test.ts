@@ -3,7 +3,7 @@ import { expect } from "bun:test";
 import type { Simulation } from "../../io/simulation.ts";
 import { type Connection, PORT } from "../connection.ts";
 import type { Directives, Server } from "../server.ts";
-import { scenario, startStandalone } from "../steps.ts";
+import { scenario, startStandalone, untilInfo } from "../steps.ts";
 
 const REPLICATION = ["+psync", "+replconf", "+ping"];
 const FALSE_PORT = 7777;
@@ -29,7 +29,7 @@ async function logIn(server: Server, user: string, password = `${user}-password`
 async function announceFalseReplica(sim: Simulation, master: Server, user: string): Promise<Connection> {
   await master.must("CONFIG", "SET", "repl-diskless-sync-delay", 60); // the client cannot read a snapshot
   const client = await logIn(master, user);
-  await client.must("REPLCONF", "listening-port", FALSE_PORT, "capa", "slotmesh-proofs=0");
+  await client.must("REPLCONF", "listening-port", FALSE_PORT);
   void client.call("PSYNC", "?", -1).catch(() => {});
   await sim.until("the client is listed", async () =>
     String(await master.must("INFO")).includes(`port=${FALSE_PORT}`),
@@ -58,6 +58,40 @@ scenario(
 
     await announceFalseReplica(sim, master, "replica");
     expect(await isVerified(sentinel, FALSE_PORT)).toBe(false);
+  },
+);
+
+scenario("a replica proves a password that it had before its master", async (sim) => {
+  const [master, replica] = [await startWithUsers(sim, 1), await startWithUsers(sim, 2)];
+  await replica.must("ACL", "SETUSER", "monitor", "on", ">monitor-password", "+info");
+  await replica.must("REPLICAOF", master.host, PORT);
+  await untilInfo(sim, replica, "replication", "master_link_status", "up");
+  await master.must("ACL", "SETUSER", "monitor", "on", ">monitor-password", "+info");
+  const monitor = await logIn(master, "monitor");
+  await sim.until("the replica is verified", async () => (await isVerified(monitor, PORT)) === true);
+  await sim.sleep(3000);
+  expect(await master.must("INFO", "stats")).toContain("sync_full:1\r\nsync_partial_ok:1\r\n");
+});
+
+scenario("a master keeps the link of a replica that could not log in again", async (sim) => {
+  const [master, replica] = [await startWithUsers(sim, 1), await startWithUsers(sim, 2)];
+  await replica.must("REPLICAOF", master.host, PORT);
+  await untilInfo(sim, replica, "replication", "master_link_status", "up");
+  for (const server of [master, replica])
+    await server.must("ACL", "SETUSER", "replica", "resetpass", ">rotated");
+  await sim.sleep(3000);
+  expect(await replica.must("INFO", "replication")).toContain("master_link_status:up");
+});
+
+scenario(
+  "FAILOVER chooses a replica that logs in as another user, but has proved masterauth",
+  async (sim) => {
+    const [master, replica] = [await startWithUsers(sim, 1), await startWithUsers(sim, 2)];
+    await replica.must("CONFIG", "SET", "masteruser", "backup", "masterauth", "backup-password");
+    await replica.must("REPLICAOF", master.host, PORT);
+    await untilInfo(sim, replica, "replication", "master_link_status", "up");
+    await master.must("FAILOVER");
+    await untilInfo(sim, replica, "replication", "role", "master");
   },
 );
 
