@@ -1,5 +1,7 @@
-// Handlers for the SENTINEL subcommands, and for the sentinel versions of ROLE and PUBLISH. Sentinels use
-// PUBLISH to send hello messages to each other.
+// Handlers for the SENTINEL subcommands, and for the sentinel versions of ROLE, ACL SETUSER and PUBLISH.
+// Sentinels use PUBLISH to send hello messages to each other.
+import { DEFAULT_USER } from "../../acl/users.ts";
+import { setUser } from "../../commands/acl/handlers.ts";
 import type { Args } from "../../engine/args.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { ReplyError } from "../../resp/errors.ts";
@@ -28,6 +30,15 @@ const SCRIPTS_DENIED = new ReplyError(
     "directive in your Sentinel configuration",
 );
 
+const NEEDS_LOGIN = new ReplyError(
+  "ERR A client without a login could obtain auth-pass with this command. Make the change in the sentinel's file, or set requirepass there",
+);
+const NEEDS_AUTH_PASS = new ReplyError(
+  "ERR A client without a login must repeat auth-pass before this option: SENTINEL SET <master> auth-pass <password> <option> ...",
+);
+/** The options of SENTINEL SET that can send `auth-pass` to another place. */
+const REVEALING_OPTIONS = new Set(["verify-replicas", "rename-command"]);
+
 /** The interface through which command handlers access the sentinel. */
 export interface SentinelApi {
   readonly state: SentinelState;
@@ -48,6 +59,15 @@ function masterAt({ state }: SentinelApi, args: Args): Master {
   const master = state.masters.get(args.latin1(2));
   if (master === undefined) throw NO_SUCH_MASTER;
   return master;
+}
+
+const isAnonymous = ({ client: { user } }: Context): boolean =>
+  user.name === DEFAULT_USER && user.rules.isPasswordless;
+
+/** With `sentinel-pass`, a client could sign a hello that names its own address as the master. */
+function requireLogin({ state }: SentinelApi, ctx: Context): void {
+  if (isAnonymous(ctx) && state.masters.values().some(({ settings }) => settings.password !== ""))
+    throw NEEDS_LOGIN;
 }
 
 /** Replies OK if the configuration was saved. Otherwise throws an error reply. */
@@ -118,13 +138,14 @@ export function reset(sentinel: SentinelApi, args: Args, reply: Reply): void {
   const glob = new Glob(bytesOf(args.latin1(2)));
   const named = [...sentinel.state.masters.values()].filter(({ name }) => glob.matches(bytesOf(name)));
   sentinel.runRequest((step) => requests.reset(step, named));
+  if (named.length > 0 && !sentinel.state.isSaved) throw NOT_SAVED;
   reply.integer(named.length);
 }
 
 export function failover(sentinel: SentinelApi, args: Args, reply: Reply): void {
   const found = masterAt(sentinel, args);
   sentinel.runRequest((step) => requests.failOver(step, found));
-  reply.ok();
+  replyIfSaved(sentinel, reply); // a failed save has aborted the failover
 }
 
 export function monitor(sentinel: SentinelApi, args: Args, reply: Reply): void {
@@ -168,6 +189,7 @@ export function set(sentinel: SentinelApi, args: Args, reply: Reply, ctx: Contex
   for (const { name, type } of MASTER_OPTIONS)
     if (type === "credential") redactAfter(ctx, args, name.toUpperCase(), 1);
   const found = masterAt(sentinel, args);
+  let mayReveal = !isAnonymous(ctx) || found.settings.password === "";
   for (let at = 3; at < args.count;) {
     const givenName = args.latin1(at);
     const option = MASTER_OPTIONS.find(({ name }) => name === lowerAscii(givenName));
@@ -175,6 +197,8 @@ export function set(sentinel: SentinelApi, args: Args, reply: Reply, ctx: Contex
     if (option === undefined || at + count >= args.count)
       throw new ReplyError(`ERR Unknown option or number of arguments for SENTINEL SET '${givenName}'`);
     const values = Array.from({ length: count }, (_, i) => args.latin1(at + 1 + i));
+    mayReveal ||= option.name === "auth-pass";
+    if (!mayReveal && REVEALING_OPTIONS.has(option.name)) throw NEEDS_AUTH_PASS;
     if (option.type === "script") checkScript(sentinel, option.name, values[0]!);
     const invalidIndex = sentinel.runRequest((step) =>
       requests.changeMaster(step, found, option, givenName, values),
@@ -195,24 +219,26 @@ function checkScript({ state }: SentinelApi, option: string, path: string): void
 
 export function config(sentinel: SentinelApi, args: Args, reply: Reply, ctx: Context): void {
   redactAfter(ctx, args, "SENTINEL-PASS", 1);
-  if (args.is(2, "GET") && args.count === 4) return configGet(sentinel, args, reply);
-  if (args.is(2, "SET") && args.count === 5) return configSet(sentinel, args, reply);
+  if (args.is(2, "GET") && args.count === 4) return configGet(sentinel, args, reply, ctx);
+  if (args.is(2, "SET") && args.count === 5) return configSet(sentinel, args, reply, ctx);
   throw new ReplyError("ERR Only SENTINEL CONFIG GET <option> / SET <option> <value> are supported.");
 }
 
-function configGet(sentinel: SentinelApi, args: Args, reply: Reply): void {
+function configGet(sentinel: SentinelApi, args: Args, reply: Reply, ctx: Context): void {
   const { state } = sentinel;
   const glob = new Glob(bytesOf(args.latin1(3)), { ignoreCase: true });
-  const found = SENTINEL_OPTIONS.filter(({ name }) => glob.matches(bytesOf(name)));
+  const hidden = isAnonymous(ctx) && state.settings.password !== "" ? "sentinel-pass" : undefined;
+  const found = SENTINEL_OPTIONS.filter(({ name }) => name !== hidden && glob.matches(bytesOf(name)));
   pairs(
     reply,
     found.map((option) => [option.name, sentinelOptionText(state, option)]),
   );
 }
 
-function configSet(sentinel: SentinelApi, args: Args, reply: Reply): void {
+function configSet(sentinel: SentinelApi, args: Args, reply: Reply, ctx: Context): void {
   const [givenName, value] = [args.latin1(3), args.latin1(4)];
   const name = lowerAscii(givenName);
+  if (name === "sentinel-pass") requireLogin(sentinel, ctx);
   const isSet = sentinel.runRequest((step) => requests.setGlobalOption(step, name, value));
   if (isSet === undefined) throw new ReplyError(`ERR Invalid argument '${givenName}' to SENTINEL CONFIG SET`);
   if (!isSet) throw new ReplyError(`ERR Invalid value '${value}' to SENTINEL CONFIG SET '${givenName}'`);
@@ -336,6 +362,12 @@ export function role(sentinel: SentinelApi, _args: Args, reply: Reply): void {
   text(reply, "sentinel");
   reply.array(names.length);
   for (const name of names) text(reply, name);
+}
+
+/** ACL SETUSER, with which a client could otherwise give itself a login. */
+export function setSentinelUser(sentinel: SentinelApi, args: Args, reply: Reply, ctx: Context): void {
+  requireLogin(sentinel, ctx);
+  setUser(ctx, args, reply);
 }
 
 export function publishHello(sentinel: SentinelApi, args: Args, reply: Reply): void {

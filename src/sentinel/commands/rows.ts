@@ -215,6 +215,7 @@ const sentinelRow = (on: Bind): Command => ({
 
 /** Regular commands that have a different handler in sentinel mode. */
 const OVERRIDES: Readonly<Record<string, SentinelHandler>> = {
+  "acl|setuser": handlers.setSentinelUser,
   publish: handlers.publishHello,
   role: handlers.role,
 };
@@ -224,12 +225,17 @@ const OVERRIDES: Readonly<Record<string, SentinelHandler>> = {
  */
 export function sentinelTable(sentinel: () => SentinelApi): CommandTable {
   const on: Bind = (handler) => (ctx, args, reply) => handler(sentinel(), args, reply, ctx);
-  const rowOf = (row: Command): Command => {
-    const handler = OVERRIDES[row.name];
+  const rowOf = (row: Command, name = row.name): Command => {
+    const subcommands = row.subcommands?.map((each) => rowOf(each, `${name}|${each.name}`));
+    if (subcommands !== undefined) return { ...row, subcommands };
+    const handler = OVERRIDES[name];
     return handler === undefined ? row : { ...row, run: on(handler) };
   };
   const shared = families.map(({ group, rows }) =>
-    family(group, rows.filter((row) => row.sentinel === true).map(rowOf)),
+    family(
+      group,
+      rows.filter((row) => row.sentinel === true).map((row) => rowOf(row)),
+    ),
   );
   return new CommandTable([...shared, family("sentinel", [sentinelRow(on)])]);
 }

@@ -100,16 +100,13 @@ export class Sentinel implements SentinelApi {
   }
 
   #logPasswordRisks(): void {
-    const { log, users } = this.parts;
+    const { log } = this.parts;
     for (const text of passwordWarnings(this.state)) log.warn(text);
-    const guarded = [...this.state.masters.values()].filter(({ settings }) => settings.password !== "");
-    if (guarded.length === 0) return;
-    for (const { name } of guarded.filter(({ settings }) => !settings.verifiesReplicas))
-      log.notice(
-        `With 'verify-replicas no', any client that may replicate ${toUnicode(name)} can obtain auth-pass: allow PSYNC and SYNC only to trusted users.`,
-      );
-    if (!users.requiresAuthentication && !users.default.isRestricted)
-      log.notice("Any client of this sentinel can reconfigure it and obtain auth-pass: set requirepass.");
+    for (const { name, settings } of this.state.masters.values())
+      if (settings.password !== "" && !settings.verifiesReplicas)
+        log.notice(
+          `With 'verify-replicas no', any client that may replicate ${toUnicode(name)} can obtain auth-pass: allow PSYNC and SYNC only to trusted users.`,
+        );
   }
 
   stop(): void {

@@ -2,7 +2,7 @@
 // redis-server. In each tested combination, a dead master must be failed over, all sentinels must agree, and
 // the old master must rejoin as a replica.
 import { describe, expect, test } from "bun:test";
-import { chmodSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { chmodSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileScope, type Scope } from "../../support/cleanup.ts";
 import { Client } from "../../support/client.ts";
@@ -169,6 +169,21 @@ function writeScript(into: Scope, failures: number): { readonly path: string; ca
   chmodSync(path, 0o755);
   return { path, calls: () => readFileSync(log, "utf8").split("\n").filter(Boolean) };
 }
+
+test("SENTINEL FAILOVER and RESET fail while the configuration file cannot be written", async () => {
+  const servers = await startReplicated(scope, [SERVER, SERVER]);
+  const [sentinel] = await watch(scope, servers, ["slotmesh"]);
+  const client = await sentinel!.connect();
+  const file = /config_file:(.*)/.exec(await client.text("INFO", "server"))![1]!;
+  rmSync(file);
+  mkdirSync(file);
+  const failOver = async (): Promise<string> =>
+    String(await client.must("SENTINEL", "FAILOVER", MASTER).catch(String));
+  const reply = await eventually(() => failOver().then((text) => !text.includes("NOGOODSLAVE") && text));
+  expect(reply).toContain("Failed to save");
+  expect(await masterPort(client)).toBe(servers[0]!.port);
+  await expect(client.must("SENTINEL", "RESET", "*")).rejects.toThrow("Failed to save");
+});
 
 test("notification and client-reconfig scripts receive events and the new master, and are retried on failure", async () => {
   const servers = await startReplicated(scope, [SERVER, SERVER]);

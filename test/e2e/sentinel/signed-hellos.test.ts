@@ -55,11 +55,30 @@ test("a sentinel that accepts plain hellos warns, and the manual's ACL rule stop
   const { master, trap, lines, forge } = await startMaster();
   const sentinel = await startSentinel(scope, "slotmesh", ["sentinel-signed-hellos no", ...lines]);
   await sentinel.child.waitForOutput("can make this sentinel send its passwords");
-  await sentinel.child.waitForOutput("Any client of this sentinel can reconfigure it");
   await untilWatching(sentinel, 0, 0);
   await eventually(async () => (await forge(), trap.text.includes("master-secret")), "the warning is true");
   await (await master.connect()).ok("ACL", "SETUSER", "app", "resetchannels", "&app:*");
   await expect(forge()).rejects.toThrow("NOPERM");
+});
+
+test("a client without a login cannot make a sentinel reveal its passwords", async () => {
+  const { lines } = await startMaster();
+  const all = [...lines, "sentinel sentinel-pass peer-secret"];
+  const anonymous = await (await startSentinel(scope, "slotmesh", all)).connect();
+  const admin = await (await startSentinel(scope, "slotmesh", all, { password: "own" })).connect();
+  expect(String(await anonymous.must("SENTINEL", "CONFIG", "GET", "*"))).not.toContain("peer-secret");
+  expect(String(await admin.must("SENTINEL", "CONFIG", "GET", "*"))).toContain("peer-secret");
+  for (const request of [
+    ["SENTINEL", "CONFIG", "SET", "sentinel-pass", "known"],
+    ["SENTINEL", "SET", MASTER, "verify-replicas", "no"],
+    ["SENTINEL", "SET", MASTER, "rename-command", "AUTH", "PUBLISH"],
+    ["ACL", "SETUSER", "added", "on", ">known", "+@all"],
+  ] as const) {
+    await expect(anonymous.must(...request)).rejects.toThrow("without a login");
+    await admin.ok(...request);
+  }
+  await anonymous.ok("SENTINEL", "SET", MASTER, "quorum", 1);
+  await anonymous.ok("SENTINEL", "SET", MASTER, "auth-pass", "master-secret", "verify-replicas", "no");
 });
 
 test("a sentinel logs in to a replica with the master's users, but not to an address that a client announces", async () => {
@@ -111,7 +130,9 @@ test("a sentinel accepts the replicas of a Redis master only if they log in as i
   await (await startSentinel(scope, "slotmesh", lines)).child.waitForOutput("Ignoring the replica");
   expect(trap.text).toBe("");
 
-  const narrow = await startSentinel(scope, "slotmesh", [...lines, `sentinel auth-user ${MASTER} narrow`]);
+  const narrow = await startSentinel(scope, "slotmesh", [...lines, `sentinel auth-user ${MASTER} narrow`], {
+    password: "own",
+  });
   await narrow.child.waitForOutput(`SENTINEL SET ${MASTER} verify-replicas no`);
   expect(trap.text).toBe("");
   const operator = await narrow.connect();
