@@ -61,13 +61,18 @@ function masterAt({ state }: SentinelApi, args: Args): Master {
   return master;
 }
 
-const isAnonymous = ({ client: { user } }: Context): boolean =>
-  user.name === DEFAULT_USER && user.rules.isPasswordless;
+/** True if the client has not logged in, and this sentinel has an `auth-pass` to keep from it. */
+const isUntrusted = ({ state }: SentinelApi, { client: { user } }: Context): boolean =>
+  user.name === DEFAULT_USER &&
+  user.rules.isPasswordless &&
+  state.masters.values().some(({ settings }) => settings.password !== "");
 
-/** With `sentinel-pass`, a client could sign a hello that names its own address as the master. */
-function requireLogin({ state }: SentinelApi, ctx: Context): void {
-  if (isAnonymous(ctx) && state.masters.values().some(({ settings }) => settings.password !== ""))
-    throw NEEDS_LOGIN;
+/**
+ * With `sentinel-pass`, a client could sign a hello that names its own address as the master. Many settings can reveal
+ * that password, such as `announce-ip`.
+ */
+function protectSentinelPass(sentinel: SentinelApi, ctx: Context): void {
+  if (sentinel.state.settings.password !== "" && isUntrusted(sentinel, ctx)) throw NEEDS_LOGIN;
 }
 
 /** Replies OK if the configuration was saved. Otherwise throws an error reply. */
@@ -148,7 +153,8 @@ export function failover(sentinel: SentinelApi, args: Args, reply: Reply): void 
   replyIfSaved(sentinel, reply); // a failed save has aborted the failover
 }
 
-export function monitor(sentinel: SentinelApi, args: Args, reply: Reply): void {
+export function monitor(sentinel: SentinelApi, args: Args, reply: Reply, ctx: Context): void {
+  protectSentinelPass(sentinel, ctx);
   const quorum = intAt(args, 5, new ReplyError("ERR Invalid quorum"));
   intAt(args, 4, new ReplyError("ERR Invalid port"));
   sentinel.runRequest((step) =>
@@ -157,7 +163,8 @@ export function monitor(sentinel: SentinelApi, args: Args, reply: Reply): void {
   replyIfSaved(sentinel, reply);
 }
 
-export function remove(sentinel: SentinelApi, args: Args, reply: Reply): void {
+export function remove(sentinel: SentinelApi, args: Args, reply: Reply, ctx: Context): void {
+  protectSentinelPass(sentinel, ctx); // without its masters, the sentinel would reveal that password
   const found = masterAt(sentinel, args);
   sentinel.runRequest((step) => requests.stopMonitoring(step, found));
   replyIfSaved(sentinel, reply);
@@ -189,7 +196,8 @@ export function set(sentinel: SentinelApi, args: Args, reply: Reply, ctx: Contex
   for (const { name, type } of MASTER_OPTIONS)
     if (type === "credential") redactAfter(ctx, args, name.toUpperCase(), 1);
   const found = masterAt(sentinel, args);
-  let mayReveal = !isAnonymous(ctx) || found.settings.password === "";
+  protectSentinelPass(sentinel, ctx);
+  let mayReveal = !isUntrusted(sentinel, ctx) || found.settings.password === "";
   for (let at = 3; at < args.count;) {
     const givenName = args.latin1(at);
     const option = MASTER_OPTIONS.find(({ name }) => name === lowerAscii(givenName));
@@ -227,7 +235,7 @@ export function config(sentinel: SentinelApi, args: Args, reply: Reply, ctx: Con
 function configGet(sentinel: SentinelApi, args: Args, reply: Reply, ctx: Context): void {
   const { state } = sentinel;
   const glob = new Glob(bytesOf(args.latin1(3)), { ignoreCase: true });
-  const hidden = isAnonymous(ctx) && state.settings.password !== "" ? "sentinel-pass" : undefined;
+  const hidden = state.settings.password !== "" && isUntrusted(sentinel, ctx) ? "sentinel-pass" : undefined;
   const found = SENTINEL_OPTIONS.filter(({ name }) => name !== hidden && glob.matches(bytesOf(name)));
   pairs(
     reply,
@@ -238,7 +246,8 @@ function configGet(sentinel: SentinelApi, args: Args, reply: Reply, ctx: Context
 function configSet(sentinel: SentinelApi, args: Args, reply: Reply, ctx: Context): void {
   const [givenName, value] = [args.latin1(3), args.latin1(4)];
   const name = lowerAscii(givenName);
-  if (name === "sentinel-pass") requireLogin(sentinel, ctx);
+  protectSentinelPass(sentinel, ctx);
+  if (name === "sentinel-pass" && isUntrusted(sentinel, ctx)) throw NEEDS_LOGIN;
   const isSet = sentinel.runRequest((step) => requests.setGlobalOption(step, name, value));
   if (isSet === undefined) throw new ReplyError(`ERR Invalid argument '${givenName}' to SENTINEL CONFIG SET`);
   if (!isSet) throw new ReplyError(`ERR Invalid value '${value}' to SENTINEL CONFIG SET '${givenName}'`);
@@ -366,7 +375,7 @@ export function role(sentinel: SentinelApi, _args: Args, reply: Reply): void {
 
 /** ACL SETUSER, with which a client could otherwise give itself a login. */
 export function setSentinelUser(sentinel: SentinelApi, args: Args, reply: Reply, ctx: Context): void {
-  requireLogin(sentinel, ctx);
+  if (isUntrusted(sentinel, ctx)) throw NEEDS_LOGIN;
   setUser(ctx, args, reply);
 }
 

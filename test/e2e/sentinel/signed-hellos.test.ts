@@ -61,13 +61,15 @@ test("a sentinel that accepts plain hellos warns, and the manual's ACL rule stop
   await expect(forge()).rejects.toThrow("NOPERM");
 });
 
-test("a client without a login cannot make a sentinel reveal its passwords", async () => {
-  const { lines } = await startMaster();
-  const all = [...lines, "sentinel sentinel-pass peer-secret"];
-  const anonymous = await (await startSentinel(scope, "slotmesh", all)).connect();
-  const admin = await (await startSentinel(scope, "slotmesh", all, { password: "own" })).connect();
-  expect(String(await anonymous.must("SENTINEL", "CONFIG", "GET", "*"))).not.toContain("peer-secret");
-  expect(String(await admin.must("SENTINEL", "CONFIG", "GET", "*"))).toContain("peer-secret");
+test("a client without a login cannot make a sentinel reveal auth-pass", async () => {
+  const { master, lines } = await startMaster();
+  const connect = async (more: readonly string[], access = {}) =>
+    (await startSentinel(scope, "slotmesh", [...lines, ...more], access)).connect();
+  const [anonymous, withPeerPass, admin] = await Promise.all([
+    connect([]),
+    connect(["sentinel sentinel-pass peer-secret"]),
+    connect([], { password: "own" }),
+  ]);
   for (const request of [
     ["SENTINEL", "CONFIG", "SET", "sentinel-pass", "known"],
     ["SENTINEL", "SET", MASTER, "verify-replicas", "no"],
@@ -77,8 +79,18 @@ test("a client without a login cannot make a sentinel reveal its passwords", asy
     await expect(anonymous.must(...request)).rejects.toThrow("without a login");
     await admin.ok(...request);
   }
-  await anonymous.ok("SENTINEL", "SET", MASTER, "quorum", 1);
-  await anonymous.ok("SENTINEL", "SET", MASTER, "auth-pass", "master-secret", "verify-replicas", "no");
+  expect(await withPeerPass.must("SENTINEL", "CONFIG", "GET", "sentinel-pass")).toEqual([]);
+  expect(await admin.must("SENTINEL", "CONFIG", "GET", "sentinel-pass")).toEqual(["sentinel-pass", "known"]);
+  for (const request of [
+    ["SENTINEL", "SET", MASTER, "quorum", 1],
+    ["SENTINEL", "SET", MASTER, "auth-pass", "master-secret", "verify-replicas", "no"],
+    ["SENTINEL", "CONFIG", "SET", "announce-port", 1],
+    ["SENTINEL", "MONITOR", "other", "127.0.0.1", master.port, 1],
+    ["SENTINEL", "REMOVE", MASTER],
+  ] as const) {
+    await expect(withPeerPass.must(...request)).rejects.toThrow("without a login");
+    await anonymous.ok(...request);
+  }
 });
 
 test("a sentinel logs in to a replica with the master's users, but not to an address that a client announces", async () => {
