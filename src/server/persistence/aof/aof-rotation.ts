@@ -31,6 +31,8 @@ interface AofRotationParts {
   readonly snapshotFile: SnapshotFileParts;
 }
 
+function* noSteps(): SyncSteps {}
+
 export class AofRotation {
   #state: AofState = "off";
   /** The AOF is enabled, but its state is "off" while the dataset is being replaced. */
@@ -108,7 +110,7 @@ export class AofRotation {
         file.append([annotations]);
         file.syncNow();
       }
-      this.#announce(increment, file, !isNew || this.state === "on");
+      runBlocking(this.#announce(increment, file, !isNew || this.state === "on"));
       if (isNew) files.save(withIncrement(manifest, increment));
       this.closedFilesBytes = files.sizeBytes() - file.sizeBytes;
       this.baseBytes = manifest.base === undefined ? 0 : sizeOf(files.pathOf(manifest.base));
@@ -130,10 +132,21 @@ export class AofRotation {
     this.#commit.finishNow();
   }
 
-  /** Call before the manifest lists an increment, and before anything is appended to it. Throws DiskError. */
-  #announce(increment: AofPart, { sizeBytes }: AppendFile, continuesAof: boolean): void {
-    if (this.aof.bucket === undefined) this.#detachMarks(continuesAof);
-    else this.aof.bucket.onIncrement(increment, sizeBytes);
+  /** See `BucketLink.onIncrement`. */
+  #announce(increment: AofPart, { sizeBytes }: AppendFile, continuesAof: boolean): SyncSteps {
+    if (this.aof.bucket !== undefined) return this.aof.bucket.onIncrement(increment, sizeBytes);
+    this.#detachMarks(continuesAof);
+    return noSteps();
+  }
+
+  /** Puts the next increment into the manifest. */
+  *#listingSteps(part: AofPart, announcement: SyncSteps): SyncSteps {
+    // A start compares only the last increment with the bucket, so a power failure must not shorten an earlier one.
+    const mustSync = this.aof.bucket !== undefined || this.parts.config.value("appendfsync") === "always";
+    if (this.state === "on" && mustSync) yield* this.writer.syncFileSteps();
+    yield* announcement;
+    // In the waiting state, the increment enters the manifest together with its base.
+    if (this.state === "on") yield* this.files.saveSteps(withIncrement(this.files.manifest, part));
   }
 
   /**
@@ -161,8 +174,6 @@ export class AofRotation {
       // A start restores a directory that has none of its files, but cannot load one that has only the new increment.
       const change = files.findChange();
       if (change !== undefined) throw new DiskError(files.directory, change);
-      // A start compares only the last increment with the bucket, so a power failure must not shorten an earlier one.
-      writer.finish();
     }
     const part = nextIncrement(files.manifest, files.name);
     const file = new AppendFile(files.pathOf(part), true, files.isDurable);
@@ -176,15 +187,12 @@ export class AofRotation {
       done?.(error);
     };
     try {
-      this.#announce(part, file, this.state === "on");
-      const listing = files.saveSteps(withIncrement(files.manifest, part));
-      // A bucket's marks must agree with the manifest on disk at every moment.
-      if (done !== undefined && this.state === "on" && this.aof.bucket === undefined) {
+      const listing = this.#listingSteps(part, this.#announce(part, file, this.state === "on"));
+      if (done !== undefined && this.state === "on") {
         writer.switchInBackground(file, listing, onSwitched);
         return part;
       }
-      // In the waiting state, the increment enters the manifest together with its base.
-      if (this.state === "on") runBlocking(listing);
+      runBlocking(listing);
       writer.switchTo(file);
     } catch (error) {
       file.close();

@@ -158,11 +158,17 @@ export class AofWriter {
 
   *#switchSteps(next: AppendFile, listing: SyncSteps): SyncSteps {
     const file = this.#file!;
-    if (this.#policy === "always" && file.isDurable)
-      yield { ...this.nextCommit(), syncNow: () => this.#syncOrFail(file) };
     yield* listing;
     this.#file = next;
     this.#closePrevious(file);
+  }
+
+  /** Makes the current file durable before a switch. Throws DiskError. */
+  *syncFileSteps(): SyncSteps {
+    const file = this.#file!;
+    if (!file.isDurable) return;
+    yield this.#policy === "always" ? { ...this.nextCommit(), syncNow: () => this.#syncOrFail(file) } : file;
+    if (unsyncedBytes(file) > 0) throw new DiskError(file.path, "a concurrent fsync has failed");
   }
 
   get isSwitching(): boolean {

@@ -1,4 +1,5 @@
 // What a node knows of its bucket. The implementation in ../bucket/ is loaded only by a server that has one.
+import type { SyncSteps } from "../../../io/files/sync-steps.ts";
 import type { AofPart } from "../../../log/aof-manifest.ts";
 import type { Field } from "../../../resp/info-fields.ts";
 
@@ -25,8 +26,11 @@ export interface BucketLink {
   stop(): void;
   readonly infoFields: readonly Field[];
 
-  /** The AOF continues in this file, which the manifest may not list yet. Throws DiskError. */
-  onIncrement(increment: AofPart, sizeBytes: number): void;
+  /**
+   * The AOF continues in this file. Returns the steps that must run before the manifest lists it, and before anything is
+   * appended to it. Throws DiskError.
+   */
+  onIncrement(increment: AofPart, sizeBytes: number): SyncSteps;
   /** The manifest lists a new base, which has the data as of the last `onIncrement`. */
   onBase(path: string): void;
   /** The AOF has stopped, so the log has a gap until the next base. */

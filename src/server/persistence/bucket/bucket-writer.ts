@@ -6,11 +6,12 @@ import { FENCE } from "../../../bucket/layout.ts";
 import type { Lease } from "../../../bucket/lease.ts";
 import { monotonicMs, nowMs } from "../../../io/clock.ts";
 import { InputFile, problemOf } from "../../../io/disk.ts";
+import { runBlocking, type SyncSteps } from "../../../io/files/sync-steps.ts";
 import type { AofPart } from "../../../log/aof-manifest.ts";
 import { fromUnicode } from "../../../resp/byte-text.ts";
 import type { Field } from "../../../resp/info-fields.ts";
 import { BaseFile } from "./base-file.ts";
-import type { Marks } from "./marks.ts";
+import type { Mark, Marks } from "./marks.ts";
 import type { BucketParts } from "./parts.ts";
 import { ReplyGate } from "./reply-gate.ts";
 import { FULL_ENTRY_BYTES, Shipper } from "./shipper.ts";
@@ -97,7 +98,7 @@ export class BucketWriter {
   serve(): void {
     this.#isServing = true;
     this.parts.clients.setAckCondition(this.gate);
-    this.#mark(this.#listedName);
+    this.#updateMark();
   }
 
   requestRewrite(): void {
@@ -106,7 +107,7 @@ export class BucketWriter {
   }
 
   /** See `BucketLink`. */
-  onIncrement(increment: AofPart, fileOffset: number): void {
+  onIncrement(increment: AofPart, fileOffset: number): SyncSteps {
     const { aof, tailFrom } = this.parts;
     aof.stream.endBatch(); // the checksum belongs to the previous increment
     if (this.#increments.length === 0 && tailFrom !== undefined)
@@ -120,8 +121,7 @@ export class BucketWriter {
       { name: increment.name, fileOffset, streamOffset: aof.stream.end, second },
     ];
     this.shipper.onIncrement();
-    this.#mark(increment.name);
-    this.#hasMark = true;
+    return this.#saveSteps(this.#markOf(increment.name));
   }
 
   onBase(path: string): void {
@@ -147,7 +147,7 @@ export class BucketWriter {
 
   /** A mark that cannot be updated stays true, and only makes the next start more careful. */
   tryMark(mayDropTail?: boolean): void {
-    const problem = problemOf(() => this.#mark(this.#listedName, mayDropTail));
+    const problem = problemOf(() => this.#updateMark(mayDropTail));
     this.#markFailedAtMs = problem === undefined ? Infinity : monotonicMs();
   }
 
@@ -182,16 +182,27 @@ export class BucketWriter {
   }
 
   /** Throws DiskError. */
-  #mark(
+  #updateMark(mayDropTail?: boolean): void {
+    this.parts.aof.writer.finishSwitch(); // or this save would drop the mark of the next increment
+    runBlocking(this.#saveSteps(this.#markOf(this.#listedName, mayDropTail)));
+  }
+
+  *#saveSteps(mark: Mark | undefined): SyncSteps {
+    if (mark === undefined) return;
+    yield* this.parts.marks.saveSteps(mark);
+    this.#hasMark = true;
+  }
+
+  #markOf(
     name: string | undefined,
     mayDropTail = this.#isServing ? this.parts.config.flag("bucket-hold-replies") : this.parts.wasEmpty,
-  ): void {
-    const { lease, marks, origin, state } = this.parts;
+  ): Mark | undefined {
+    const { lease, origin, state } = this.parts;
     const { shipper } = this;
     const increment = this.#increments.find((each) => each.name === name);
-    if (increment === undefined) return;
+    if (increment === undefined) return undefined;
     const logOffset = shipper.logOffsetOf(increment.streamOffset);
-    marks.save({
+    return {
       increment: increment.name,
       start: logOffset === undefined ? undefined : { fileOffset: increment.fileOffset, logOffset },
       writer: lease.writer,
@@ -200,7 +211,7 @@ export class BucketWriter {
       coveredTo: shipper.maxLogEnd,
       mayDropTail,
       origin,
-    });
+    };
   }
 
   #onShipped(kind: "writes" | "reset"): void {

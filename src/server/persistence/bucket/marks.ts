@@ -1,6 +1,7 @@
 // The file `<appendfilename>.bucket`, which relates the AOF to the log in the bucket. The two have the same bytes, so a
 // mark and the size of its increment show whether the directory is behind or ahead of the bucket.
-import { DiskError, exists, readText, remove, replaceFile } from "../../../io/disk.ts";
+import { DiskError, exists, readText, remove, replaceFileSteps } from "../../../io/disk.ts";
+import type { SyncSteps } from "../../../io/files/sync-steps.ts";
 import { FORMAT } from "../../../bucket/layout.ts";
 import type { AofFiles } from "../aof/aof-files.ts";
 import { DETACHED_MARKS_SUFFIX, MARKS_SUFFIX } from "../aof/bucket-link.ts";
@@ -41,11 +42,11 @@ export class Marks {
     return own ?? this.#marks.at(-1);
   }
 
-  save(mark: Mark): void {
+  *saveSteps(mark: Mark): SyncSteps {
     const isKept = ({ increment }: Mark): boolean =>
       increment === this.#lastIncrement && increment !== mark.increment;
     const marks = [...this.#marks.filter(isKept), mark];
-    replaceFile(
+    yield* replaceFileSteps(
       this.#pathOf(MARKS_SUFFIX),
       `${JSON.stringify({ format: FORMAT, marks })}\n`,
       this.files.isDurable,

@@ -6,6 +6,7 @@ import { hostOf, Lease } from "../../../bucket/lease.ts";
 import { BucketError, type ObjectStore } from "../../../bucket/store.ts";
 import { every, monotonicMs, pause, type Timer, waitAtMost } from "../../../io/clock.ts";
 import { attempt, pathAndReasonOf, sizeOf } from "../../../io/disk.ts";
+import { runBlocking, type SyncSteps } from "../../../io/files/sync-steps.ts";
 import { fs } from "../../../io/files/file-system.ts";
 import { StartError } from "../../../io/serving/start-error.ts";
 import type { AofPart } from "../../../log/aof-manifest.ts";
@@ -151,7 +152,9 @@ export class NodeBucket implements BucketLink {
     const increment = manifest.increments[0]!;
     const start = { fileOffset: sizeOf(files.pathOf(increment)), logOffset: logEnd };
     const position = { start, fenceOffset: state.end, shippedTo: logEnd, coveredTo: logEnd };
-    this.#marks.save({ increment: increment.name, writer, ...position, mayDropTail: false, origin });
+    runBlocking(
+      this.#marks.saveSteps({ increment: increment.name, writer, ...position, mayDropTail: false, origin }),
+    );
     files.save(manifest);
     return start.fileOffset;
   }
@@ -258,8 +261,8 @@ export class NodeBucket implements BucketLink {
     return this.#writer?.infoFields ?? [];
   }
 
-  onIncrement(increment: AofPart, sizeBytes: number): void {
-    this.#writer!.onIncrement(increment, sizeBytes);
+  onIncrement(increment: AofPart, sizeBytes: number): SyncSteps {
+    return this.#writer!.onIncrement(increment, sizeBytes);
   }
 
   onBase(path: string): void {

@@ -252,3 +252,32 @@ bucketScenario("a server does not start if only the lease is left", async (bed) 
   for (const key of bed.bucket.keys()) if (key !== LEASE_KEY) remove(bed.bucket, key);
   expect(await bed.failToStart()).toContain("is damaged");
 });
+
+for (const appendfsync of ["always", "everysec"])
+  bucketScenario(
+    `appendfsync ${appendfsync}: a crash at any step of a rewrite keeps what the bucket has`,
+    async (bed, sim) => {
+      const server = await bed.start(bed.add({ appendfsync }));
+      for (let delayMs = 0; delayMs < 500; delayMs += 25) {
+        const [client, list] = [server.connect(), `list ${delayMs}`];
+        let [written, shipped] = [0, 0];
+        const write = async (): Promise<void> => {
+          const requests = () => [
+            ["RPUSH", list, written++],
+            ["WAITBUCKET", 0],
+          ];
+          while ((await client.pipeline(requests()))[1] === 1) shipped = written;
+        };
+        server.volume.fsyncMs = 50;
+        void write();
+        await sim.until("the bucket has a write", () => shipped > 0, 5000, 7);
+        void server.connect().call("BGREWRITEAOF");
+        await sim.sleep(delayMs);
+        server[sim.random.pick(["kill", "losePower"] as const)]();
+        server.volume.fsyncMs = 1;
+        const loaded = (await (await bed.start(server)).connect().must("LRANGE", list, 0, -1)) as string[];
+        expect(loaded).toEqual(loaded.map((_, i) => String(i)));
+        expect(loaded.length).toBeGreaterThanOrEqual(shipped);
+      }
+    },
+  );

@@ -2,6 +2,7 @@
 import { expect } from "bun:test";
 import type { Argument } from "../../../support/resp.ts";
 import type { Simulation } from "../../io/simulation.ts";
+import { bucketScenario } from "../bucket/testbed.ts";
 import { Cluster, type Shard } from "../cluster.ts";
 import { type Directives, Server } from "../server.ts";
 import {
@@ -82,6 +83,16 @@ for (const [name, directives] of Object.entries(CONFIGURATIONS))
     expect(counts).toEqual([0]);
     expect(slowestReadMs).toBeLessThan(SLOW_MS / 2);
   });
+
+for (const appendfsync of ["always", "everysec"])
+  bucketScenario(
+    `with a bucket and appendfsync ${appendfsync}, a rewrite does not block`,
+    async (bed, sim) => {
+      const server = await bed.start(bed.add({ appendfsync }));
+      const work = (): Promise<unknown> => underLoad(sim, server, () => rewrite(sim, server));
+      expect(await countBlockingSyncs([server], work)).toEqual([0]);
+    },
+  );
 
 scenario("a rewrite with cluster-write-acks blocks neither a master nor its replica", async (sim) => {
   const cluster = await Cluster.start(sim, {
