@@ -71,6 +71,8 @@ export interface RouteRequest extends Redirectable {
   readonly fills?: boolean;
   /** True if the client sent READONLY. */
   readonly readonly: boolean;
+  /** True if the replication stream shows that some keys of the slot may be on another shard. */
+  readonly isSplit?: boolean;
   /** True for MIGRATE, which is never redirected while its slot is migrating or importing. */
   readonly migrate: boolean;
   /** True for SSUBSCRIBE, SUNSUBSCRIBE and SPUBLISH. */
@@ -168,7 +170,10 @@ function routeStable(state: RoutingState, owner: ClusterNode, request: RouteRequ
   if (owner === state.myself) return HERE;
   const mayRead =
     (request.readonly || request.shardPubsub) && !request.write && request.needsOnlyOwner !== true;
-  return mayRead && isReplicaOf(state, owner) ? HERE : redirect(state, "moved", request, owner);
+  if (!mayRead || !isReplicaOf(state, owner)) return redirect(state, "moved", request, owner);
+  const mayHaveMoved = request.isSplit === true && request.isPinned !== true && !request.shardPubsub;
+  // Only the master knows where the key is now. After MOVED, a client could choose this replica again.
+  return mayHaveMoved && request.countKeys().missing > 0 ? redirect(state, "ask", request, owner) : HERE;
 }
 
 function isReplicaOf({ myself }: RoutingState, { id }: ClusterNode): boolean {

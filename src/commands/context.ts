@@ -11,6 +11,7 @@ import type { EngineCommand } from "../engine/exports.ts";
 import type { Word } from "../engine/inner.ts";
 import type { Keys } from "../engine/keys.ts";
 import type { Rdb } from "../engine/rdb.ts";
+import type { SplitRecord } from "../migration/split-records.ts";
 import type { PsyncRequest } from "../replication/psync.ts";
 import type { LinkState } from "../replication/replica.ts";
 import type { CompatVersion } from "../resp/compatibility.ts";
@@ -318,6 +319,8 @@ export interface ClusterApi {
    * is importing.
    */
   noteImport(slot: number): void;
+  /** The slots whose keys a key-by-key migration may have split between this shard and another. */
+  readonly splitSlots: { has(slot: number): boolean; set(slot: number, mark: SplitRecord["mark"]): void };
   readonly busOutput: { awaitWrites(): void };
   readonly bus: {
     queuedBytes(link: LinkId): number;

@@ -35,7 +35,7 @@ const MAX_SKIPPED_NUMBER = 2 ** 24;
 const NAME_AT = 8;
 const CASE_BIT = 32;
 /** `onRecord` receives at most this many bytes of a word. */
-const WORD_LIMIT = 64;
+const WORD_LIMIT = 80;
 
 /** What the scanner expects next. `end` is the CRLF after an argument. */
 type ScanState = "request" | "annotation" | "count" | "length" | "argument" | "end";

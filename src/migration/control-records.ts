@@ -9,6 +9,8 @@
 //   slotmesh:staying 0-99 205  cancels `leaving` and `stale` for these slots
 //   slotmesh:stale 0-99 205    another node owns these slots, and the master will delete their keys after a delay
 //   slotmesh:left 0-99 205     another node now owns these slots: their keys are hidden from clients and will be deleted
+//
+// split-records.ts has the records of key-by-key migrations.
 import { SLOT_COUNT } from "../../assembly/abi.ts";
 import type { NodeId } from "../cluster/bus/message.ts";
 import { rangesOf, rangeText } from "../cluster/bus/slot-bitmap.ts";

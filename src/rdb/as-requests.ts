@@ -21,6 +21,7 @@ import { corruptValue } from "./errors.ts";
 import { PayloadBuilder } from "./payload.ts";
 import type { RdbKey, RdbSink, RdbValue } from "./sink.ts";
 import { formatIndexChange, type StoredIndex } from "./indexes/stored-index.ts";
+import { CONTROL_RECORD_FIELD } from "./writer.ts";
 
 /** Placeholder key for a command that creates no key, such as FUNCTION LOAD. */
 const NO_KEY: RdbKey = {
@@ -64,7 +65,8 @@ export class RequestSink implements RdbSink {
   }
 
   aux(name: string, value: string): void {
-    this.keyspace.aux(name, value);
+    if (name === CONTROL_RECORD_FIELD) this.onRequest(NO_KEY, encodeRequest(["ECHO", value]));
+    else this.keyspace.aux(name, value);
   }
 
   library(code: Uint8Array): void {

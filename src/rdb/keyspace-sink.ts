@@ -25,6 +25,8 @@ export interface KeyspaceParts {
   readonly clusterEnabled?: boolean;
   /** Called when the RDB turns out to contain a database other than 0, even if its keys are skipped. */
   onOtherDatabase?(): void;
+  /** Receives each AUX field of every RDB that is loaded. */
+  onAuxField?(name: string, value: string): void;
 }
 
 const NO_EXPIRY = {};
@@ -106,6 +108,7 @@ export class KeyspaceSink implements RdbSink {
       this.usedMemory = Number(value) || 0;
       this.parts.memory.wasm.reserve(this.usedMemory);
     }
+    this.parts.onAuxField?.(name, value);
     this.options.aux(name, value);
   }
 

@@ -12,7 +12,7 @@ import type { TypeCode } from "../../engine/keyspace/value-types.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { NOVALUES_OUTSIDE_HSCAN, ReplyError, SYNTAX } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
-import type { Context } from "../context.ts";
+import type { ClusterApi, Context } from "../context.ts";
 import { Glob } from "../../resp/glob.ts";
 import { readScanOptions, type ScanOptions } from "../generic/scan.ts";
 import { clusterOf } from "./info.ts";
@@ -40,7 +40,8 @@ interface Cursor {
 }
 
 export function clusterScan(ctx: Context, args: Args, reply: Reply): void {
-  const { state } = clusterOf(ctx);
+  const cluster = clusterOf(ctx);
+  const { state } = cluster;
   if (ctx.keys.pinned.slotOf(ctx.client.database) !== undefined)
     throw new ReplyError("ERR A pinned database is on one node. Use SCAN");
   const options = readOptions(ctx.keys, args);
@@ -53,7 +54,7 @@ export function clusterScan(ctx: Context, args: Args, reply: Reply): void {
   let next: Cursor;
   if (cursor === undefined || cursor.slot < first) next = { slot: first, position: 0n };
   else if (cursor.slot > last) next = cursor;
-  else next = scanSlots(ctx.keys, cursor, endOfLocalRange(state, cursor.slot, last), options, found);
+  else next = scanSlots(ctx.keys, cursor, endOfLocalRange(cluster, cursor.slot, last), options, found);
   const fingerprint = next.position === 0n ? "0" : fingerprintOf(state);
   reply.array(2);
   reply.bulk(next.slot > last ? "0" : `${fingerprint}-{${tagOfSlot(ctx.keys, next.slot)}}-${next.position}`);
@@ -95,11 +96,12 @@ const fingerprintOf = ({ myself }: Readonly<ClusterState>): string =>
  * Returns the end of the range from `first` to at most `last` in which this node has every key. A slot in a
  * key-by-key migration is split between two nodes, so its scan must wait.
  */
-function endOfLocalRange(state: Readonly<ClusterState>, first: number, last: number): number {
+function endOfLocalRange({ splitSlots, state }: ClusterApi, first: number, last: number): number {
   if (state.solo) return last;
   const master = state.shardMasterOf(state.myself);
+  const split = master === state.myself ? state.slots.migrating : splitSlots;
   let slot = first;
-  while (slot <= last && state.slots.owner(slot) === master && !state.slots.migrating.has(slot)) slot++;
+  while (slot <= last && state.slots.owner(slot) === master && !split.has(slot)) slot++;
   if (slot === first) throw SLOT_IS_MIGRATING;
   return slot - 1;
 }

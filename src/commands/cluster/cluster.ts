@@ -34,12 +34,20 @@ export function meet(ctx: Context, args: Args, reply: Reply): void {
 }
 
 /**
- * CLUSTER SETSLOT. A Valkey master propagates the command. A slotmesh replica ignores it: the replica learns
- * imports from RESTORE, and slot owners from the cluster bus.
+ * CLUSTER SETSLOT. A Valkey master propagates the command. A slotmesh replica only notes whether the slot is split:
+ * the replica learns imports from RESTORE, and slot owners from the cluster bus.
  */
 export function setSlot(ctx: Context, args: Args, reply: Reply): void {
-  if (ctx.client.kind === "master") reply.ok();
-  else changeCluster(ctx, args, reply);
+  if (ctx.client.kind !== "master") return changeCluster(ctx, args, reply);
+  const { cluster } = ctx.server;
+  const request = parseRequest("setslot", textsFrom(args, 2));
+  reply.ok();
+  if (cluster === undefined || request === undefined || !("to" in request && "slot" in request)) return;
+  const { masterId } = cluster.state.myself;
+  if (request.to === "migrating" || request.to === "importing")
+    cluster.splitSlots.set(request.slot, request.to);
+  else if (request.to === "stable" || request.node === masterId)
+    cluster.splitSlots.set(request.slot, "settled");
 }
 
 /**

@@ -42,6 +42,7 @@ import { StartError } from "../../io/serving/start-error.ts";
 import type { Log } from "../../io/serving/log.ts";
 import type { Backlog } from "../../replication/backlog.ts";
 import type { NeededFiles } from "../persistence/file-check.ts";
+import type { SplitSlots } from "../persistence/split-slots.ts";
 import { Emitter } from "../base/emitter.ts";
 import type { NodeRole } from "../base/role.ts";
 import type { SlotEffects } from "./slot-effects.ts";
@@ -259,6 +260,10 @@ export class Cluster implements ClusterApi, NeededFiles {
     this.bus.feed({ type: "configured", options: this.#options() });
   }
 
+  get splitSlots(): SplitSlots {
+    return this.parts.splitSlots;
+  }
+
   get showsLostKeys(): boolean {
     return this.parts.slotEffects.showsLostKeys;
   }
@@ -453,6 +458,7 @@ export class Cluster implements ClusterApi, NeededFiles {
     const reason = this.#saveWhenDue();
     if (reason !== undefined) this.bus.feed({ type: "saveFailed", reason, ofStep: false });
     if (this.isSaved) this.parts.slotEffects.retryDeletions(this);
+    this.parts.slotEffects.logSplitSlots(this);
     return this.parts.effects.replicationFacts();
   }
 

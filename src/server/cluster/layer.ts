@@ -53,7 +53,7 @@ export function createCluster(lower: LowerLayers): ClusterLayer {
   const { changes, cron, feed, frame, pauses } = lower.writes;
   const { blockedClients, blocking, pubsub } = lower.pubsub;
   const { admission, dispatcher, observer, router, scripting, transactions } = lower.execution;
-  const { aof, databases, persistence } = lower.persistence;
+  const { aof, databases, persistence, splitSlots } = lower.persistence;
   const { replication } = lower.replication;
   const { exportTracker, importStaging, migration, slotDeletions, slotMigrations } = lower.migration;
   const { master, state } = replication;
@@ -69,11 +69,13 @@ export function createCluster(lower: LowerLayers): ClusterLayer {
     frame,
     importStaging,
     keys,
+    pauses,
     pubsub,
     scripting,
     slotDeletions,
     slotMigrations,
     slotStats,
+    splitSlots,
     transactions,
   });
   const soloDatabases = new SoloDatabases({
@@ -124,6 +126,7 @@ export function createCluster(lower: LowerLayers): ClusterLayer {
       role,
       slotEffects,
       soloDatabases,
+      splitSlots,
       table,
       tls,
     });
@@ -137,6 +140,7 @@ export function createCluster(lower: LowerLayers): ClusterLayer {
   soloDatabases.pinningChanged.on(() => replication.onPinningChanged());
   for (const event of [frame.stalled, state.changed, migration.settledWhilePaused])
     event.on(() => cluster?.reportReplication());
+  migration.starting.on(() => cluster && slotEffects.logSplitSlots(cluster));
   cluster?.wasRecovered.on(() => master.acks.onRecovered());
   config.watch("cluster-slot-stats-enabled", (enabled) => {
     if (!slotStats.enable(enabled, cluster?.state)) return;

@@ -11,9 +11,11 @@ import type { ExportTracker } from "../migration/atomic/export-tracker.ts";
 import type { ImportStaging } from "../migration/atomic/import-staging.ts";
 import type { SlotDeletions } from "../migration/atomic/slot-deletions.ts";
 import type { NodeSlotMigrations } from "../migration/atomic/slot-migrations.ts";
+import type { SplitSlots } from "../persistence/split-slots.ts";
 import type { BlockedKeys } from "../pubsub/blocked-keys.ts";
 import type { NodePubSub } from "../pubsub/pubsub.ts";
 import type { ExecutionFrame } from "../writes/frame.ts";
+import type { Pauses } from "../writes/pauses.ts";
 import type { SlotKeyInvalidator } from "../writes/slot-key-invalidator.ts";
 import type { NodeSlotStats } from "./slot-stats.ts";
 import type { NodeTransactions } from "../execution/transactions.ts";
@@ -35,11 +37,13 @@ interface SlotEffectsParts {
   readonly frame: ExecutionFrame;
   readonly importStaging: ImportStaging;
   readonly keys: Keys;
+  readonly pauses: Pauses;
   readonly pubsub: NodePubSub;
   readonly scripting: NodeScripting;
   readonly slotDeletions: SlotDeletions;
   readonly slotMigrations: NodeSlotMigrations;
   readonly slotStats: NodeSlotStats;
+  readonly splitSlots: SplitSlots;
   readonly transactions: NodeTransactions;
 }
 
@@ -48,6 +52,7 @@ export class SlotEffects {
   readonly #lost = new Set<number>();
   /** Lost slots whose keys stay until nodes.conf can be saved. */
   readonly #postponed = new Set<number>();
+  #areSplitSlotsOutdated = false;
 
   constructor(private readonly parts: SlotEffectsParts) {}
 
@@ -60,7 +65,8 @@ export class SlotEffects {
     return this.parts.exportTracker.staleSlots;
   }
 
-  routesChanged({ isMaster, routing, state }: ClusterView): void {
+  routesChanged(cluster: ClusterView): void {
+    const { isMaster, routing, state } = cluster;
     const { blocking, exportTracker, frame, importStaging, slotDeletions } = this.parts;
     this.parts.slotMigrations.routesChanged();
     const served = servedSlots(state);
@@ -78,6 +84,8 @@ export class SlotEffects {
       slotDeletions.finish(served);
       importStaging.finishDeletions(served);
     });
+    this.#areSplitSlotsOutdated = true;
+    this.logSplitSlots(cluster);
     // A bound connection's watches follow the database, and no key changes while its slot is leaving.
     this.parts.transactions.routesChanged(
       (slot, isBound) =>
@@ -88,6 +96,15 @@ export class SlotEffects {
     this.parts.slotStats.routesChanged(state);
     blocking.redirectMovedKeys();
     this.parts.pubsub.routesChanged();
+  }
+
+  /** Logs the changes of the open slots, unless the log must not grow now. Call it again before keys can move. */
+  logSplitSlots({ isMaster, state }: ClusterView): void {
+    const { pauses, scripting, splitSlots } = this.parts;
+    if (!this.#areSplitSlotsOutdated || !isMaster || state.isLoading) return;
+    if (!pauses.allowsLocalDeletions || scripting.busy !== undefined) return;
+    this.#areSplitSlotsOutdated = false;
+    splitSlots.update(state);
   }
 
   /** Hides the keys of lost slots, after a later effect has redirected the waiting clients. */

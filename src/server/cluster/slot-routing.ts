@@ -16,6 +16,7 @@ import { ReplyError } from "../../resp/errors.ts";
 import type { ClientConnection } from "../connections/client.ts";
 import { POSTPONE } from "../base/gates.ts";
 import { PostponedClients } from "../connections/postponed-clients.ts";
+import type { SplitSlots } from "../persistence/split-slots.ts";
 import type { RouteRejection, SlotAuthority, SlotRequest } from "../execution/router.ts";
 
 export interface SlotRoutingParts {
@@ -23,6 +24,7 @@ export interface SlotRoutingParts {
   readonly table: CommandTable;
   readonly keys: Keys;
   readonly memory: Memory;
+  readonly splitSlots: SplitSlots;
 }
 
 export class SlotRouting implements SlotAuthority {
@@ -62,7 +64,7 @@ export class SlotRouting implements SlotAuthority {
     { slot, isCrossSlot, isPinned, needsOnlyOwner, id, flags, eachKey }: SlotRequest,
     client: ClientConnection,
   ): RouteRejection | undefined {
-    const { config, table, keys, memory } = this.parts;
+    const { config, table, keys, memory, splitSlots } = this.parts;
     const isCompat8 = config.compatVersion === "8";
     const row = table.rows[id]!;
     // Redis 7.0 routes the shard channels of a transaction like keys.
@@ -81,6 +83,7 @@ export class SlotRouting implements SlotAuthority {
       asking: client.asking || (flags & flagBit.asking) !== 0,
       fills: client.fillsSlots,
       readonly: client.readsReplica,
+      isSplit: splitSlots.has(slot),
       migrate: row.command.migratesKeys === true,
       shardPubsub: hasOnlyChannels,
       countKeys: () => {

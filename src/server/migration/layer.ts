@@ -96,8 +96,10 @@ export function createMigration(lower: LowerLayers): MigrationLayer {
     },
   });
 
-  for (const event of [controlRecord, state.controlRecordReceived])
+  for (const event of [controlRecord, state.controlRecordReceived]) {
     event.on((client, text) => importStaging.onControlRecord(client, text));
+    event.on((_, text) => lower.persistence.splitSlots.onControlRecord(text));
+  }
   transitions.demoting.on(() => slotMigrations.cancelDeletions());
   role.changed.on((isReplica) => isReplica && migration.abort());
   transitions.promoted.on(() => slotMigrations.recover());

@@ -16,6 +16,7 @@ import { NodePersistence } from "./persistence.ts";
 import { SlotFlushes } from "./slot-flush/slot-flushes.ts";
 import { Snapshots } from "./snapshots.ts";
 import type { SnapshotFileParts } from "./snapshot-file.ts";
+import { SplitSlots } from "./split-slots.ts";
 import { StoredCatalog } from "./stored-catalog.ts";
 
 interface LowerLayers {
@@ -31,6 +32,7 @@ export interface PersistenceLayer {
   readonly keyspace: KeyspaceParts;
   readonly snapshots: Snapshots;
   readonly snapshotFile: SnapshotFileParts;
+  readonly splitSlots: SplitSlots;
   readonly storedCatalog: StoredCatalog;
   readonly dataDirectory: DataDirectory;
   readonly fileCheck: FileCheck;
@@ -51,6 +53,7 @@ export function createPersistence(lower: LowerLayers): PersistenceLayer {
   const { blocking, notifications, tracking } = lower.pubsub;
   const { admission, dispatcher, functions, preparations, router, scripting, transactions } = lower.execution;
 
+  const splitSlots = new SplitSlots(changes, frame);
   const keyspace: KeyspaceParts = {
     clusterEnabled: config.flag("cluster-enabled"),
     keys,
@@ -60,6 +63,7 @@ export function createPersistence(lower: LowerLayers): PersistenceLayer {
       return databaseScope.hasAll ? databaseScope.count : keys.pinned.highest + 1;
     },
     onOtherDatabase: () => void (databaseScope.hasUsedOthers = true),
+    onAuxField: (name, value) => splitSlots.onAuxField(name, value),
   };
   const snapshots = new Snapshots({ blocking, frame, gates, keys, rdb, router });
   const storedCatalog = new StoredCatalog(catalogs, changes, keyspace);
@@ -72,6 +76,7 @@ export function createPersistence(lower: LowerLayers): PersistenceLayer {
     isDurable,
     keyspace,
     snapshots,
+    splitSlots,
     stats,
     storedCatalog,
   };
@@ -156,6 +161,7 @@ export function createPersistence(lower: LowerLayers): PersistenceLayer {
     keyspace,
     snapshots,
     snapshotFile,
+    splitSlots,
     storedCatalog,
     dataDirectory,
     fileCheck,

@@ -17,6 +17,7 @@ import type { Config } from "../../config/config.ts";
 import type { Stats } from "../base/stats.ts";
 import type { Changes } from "../writes/changes.ts";
 import type { Snapshots } from "./snapshots.ts";
+import type { SplitSlots } from "./split-slots.ts";
 import { StepPacer } from "../base/step-pacer.ts";
 import type { StoredCatalog } from "./stored-catalog.ts";
 
@@ -32,6 +33,7 @@ export interface SnapshotFileParts {
   readonly changes: Changes;
   readonly functions: NodeFunctions;
   readonly snapshots: Snapshots;
+  readonly splitSlots: SplitSlots;
   readonly storedCatalog: StoredCatalog;
   readonly isDurable: boolean;
 }
@@ -88,6 +90,7 @@ export class SnapshotFile {
       createdAtMs: this.startedAtMs,
       usedMemory: memory.usedBytes,
       aofBase: options.isAofBase,
+      controlRecords: parts.splitSlots.controlRecords,
       libraries: parts.functions.serializedLibraries,
       indexes: parts.storedCatalog.indexes,
       ...(replication === undefined ? {} : { replication }),

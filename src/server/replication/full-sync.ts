@@ -14,6 +14,7 @@ import type { Memory } from "../../engine/memory.ts";
 import type { Rdb } from "../../engine/rdb.ts";
 import type { NodeFunctions } from "../execution/scripting/functions.ts";
 import type { ReplicationState } from "./state.ts";
+import type { SplitSlots } from "../persistence/split-slots.ts";
 import type { StoredCatalog } from "../persistence/stored-catalog.ts";
 
 /** Bytes of the RDB kept in memory while every replica is reading. */
@@ -55,6 +56,7 @@ export interface FullSyncParts {
   readonly functions: NodeFunctions;
   readonly memory: Memory;
   readonly rdb: Rdb;
+  readonly splitSlots: SplitSlots;
   readonly state: ReplicationState;
   readonly storedCatalog: StoredCatalog;
 }
@@ -87,6 +89,7 @@ export class FullSync {
       replication: { database, replId, offset },
       controlRecords: [
         ...state.exports.controlRecords,
+        ...parts.splitSlots.controlRecords,
         ...(inSyncReplicas === undefined ? [] : [formatInSyncReplicas(inSyncReplicas)]),
       ],
       libraries: functions.serializedLibraries,

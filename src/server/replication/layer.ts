@@ -57,7 +57,7 @@ export function createReplication(lower: LowerLayers): ReplicationLayer {
   const { changes, cron, frame, pauses } = lower.writes;
   const { blockedClients } = lower.pubsub;
   const { admission, functions, longScripts, scripting } = lower.execution;
-  const { aof, databases, dataDirectory, keyspace, persistence, snapshots, storedCatalog } =
+  const { aof, databases, dataDirectory, keyspace, persistence, snapshots, splitSlots, storedCatalog } =
     lower.persistence;
 
   const state = new ReplicationState();
@@ -73,6 +73,7 @@ export function createReplication(lower: LowerLayers): ReplicationLayer {
     role,
     scripting,
     snapshots,
+    splitSlots,
     state,
     storedCatalog,
   });
@@ -115,6 +116,7 @@ export function createReplication(lower: LowerLayers): ReplicationLayer {
       keyspace,
       master,
       persistence,
+      splitSlots,
       state,
       stats,
       storedCatalog,

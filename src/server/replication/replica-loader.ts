@@ -37,6 +37,7 @@ import type { Changes } from "../writes/changes.ts";
 import type { ExecutionFrame } from "../writes/frame.ts";
 import type { ReplicationMaster } from "./master.ts";
 import type { ReplicationState } from "./state.ts";
+import type { SplitSlots } from "../persistence/split-slots.ts";
 import type { StoredCatalog } from "../persistence/stored-catalog.ts";
 
 /** An RDB up to this size is loaded in one step of a few milliseconds. */
@@ -53,6 +54,7 @@ export interface ReplicaLoaderParts {
   readonly keyspace: KeyspaceParts;
   readonly master: ReplicationMaster;
   readonly persistence: NodePersistence;
+  readonly splitSlots: SplitSlots;
   readonly state: ReplicationState;
   readonly stats: Stats;
   readonly storedCatalog: StoredCatalog;
@@ -189,6 +191,7 @@ export class ReplicaLoader {
     const { conditions, databases, frame, master, state } = this.parts;
     this.#replacedAtMs = steadyMs();
     state.exports.reset();
+    this.parts.splitSlots.reset();
     conditions.isLoadingSync.value = true;
     frame.run(() => databases.discard(true));
     state.forgetHistory(true);

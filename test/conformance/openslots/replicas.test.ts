@@ -16,17 +16,18 @@ scenario(
   ${OPEN}
   a: migrate 127.0.0.1 $BP {b}1 0 5000`);
     await cluster.untilCaughtUp();
-    const ask = `
-  ra: get {b}1 | get {b}2 | readonly | get {b}1 | get {b}2 | mget {b}1 {b}2 | set {b}2 z | asking | get {b}1 | multi | get {b}1 | get {b}2 | exec
-  ra: exists {b}1 {b}2 | watch {b}1 | unwatch | multi | get {b}2 | set {b}2 x | exec | readwrite | get {b}2 | asking | get {b}2
+    // Redis's replica reports a key that has moved from the open slot as missing, whereas ours redirects.
+    const ask = (key: string): string => `
+  ra: get {b}1 | get {b}2 | readonly | get ${key} | get {b}2 | mget ${key} {b}2 | set {b}2 z | asking | get ${key} | multi | get ${key} | get {b}2 | exec
+  ra: exists ${key} {b}2 | watch ${key} | unwatch | multi | get {b}2 | set {b}2 x | exec | readwrite | get {b}2 | asking | get {b}2
   ra: cluster countkeysinslot 3300 | spublish {b}ch x | migrate 127.0.0.1 $BP {b}2 0 5000 | migrate 127.0.0.1 $BP {b}1 0 5000
   rb: get {b}1 | readonly | get {b}1 | asking | get {b}1 | mget {b}1 {b}2 | asking | mget {b}1 {b}2 | readwrite | get {b}1
   rb: cluster countkeysinslot 3300 | restore-asking {b}1 0 x | asking | set {b}1 x | readonly | asking | exists {b}1 | readwrite`;
-    await runner.play(ask);
+    await runner.play(ask("{b}2"));
     await runner.play(`a: migrate 127.0.0.1 $BP {b}2 0 5000 ${CLOSE}`);
     await cluster.untilAgreed();
     await cluster.untilCaughtUp();
-    await runner.play(ask);
+    await runner.play(ask("{b}1"));
   },
 );
 

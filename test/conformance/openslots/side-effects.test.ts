@@ -140,36 +140,45 @@ async function noteStreams(
   }
 }
 
-scenario("the source and the target propagate the migration to their replicas", async (runner, cluster) => {
-  await runner.play(
-    `a: mset {b}1 x {b}2 y {b}3 z {b}4 w | pexpireat {b}3 ${EXPIRE_AT_MS} | rpush {b}l a b c | mset {b}6 u {b}7 v`,
-  );
-  await dump(runner, cluster, "p", "{b}1");
-  const streams = await listenToBoth(cluster);
-  const recordStreams = (): Promise<void> => noteStreams(runner, streams);
-  await runner.play(OPEN);
-  await recordStreams();
-  await runner.play(
-    `b: restore-asking {b}1 0 $p | restore-asking {b}1 0 $p | restore-asking {b}1 ${EXPIRE_AT_MS} $p absttl replace`,
-  );
-  await recordStreams();
-  await runner.play(`b: restore-asking {b}0 1 $p absttl | asking | set {b}5 x | asking | exists {b}0`);
-  await recordStreams();
-  await runner.play(`a: del {b}1 {b}9`);
-  await recordStreams();
-  await runner.play(`a: migrate 127.0.0.1 $BP '' 0 5000 keys {b}2 {b}9 {b}l`);
-  await recordStreams();
-  await runner.play(`a: migrate 127.0.0.1 $BP '' 0 5000 replace keys {b}6 {b}7 {b}6`);
-  await recordStreams();
-  await runner.play(
-    `a: migrate 127.0.0.1 $BP {b}4 0 5000 copy | migrate 127.0.0.1 $BP {b}4 0 5000 | migrate 127.0.0.1 $BP {b}4 0 5000 replace`,
-  );
-  await recordStreams();
-  await runner.play(`a- del {b}1
+scenario(
+  "the source and the target propagate the migration to their replicas",
+  async (runner, cluster) => {
+    await runner.play(
+      `a: mset {b}1 x {b}2 y {b}3 z {b}4 w | pexpireat {b}3 ${EXPIRE_AT_MS} | rpush {b}l a b c | mset {b}6 u {b}7 v`,
+    );
+    await dump(runner, cluster, "p", "{b}1");
+    const streams = await listenToBoth(cluster);
+    const recordStreams = (): Promise<void> => noteStreams(runner, streams);
+    await runner.play(OPEN);
+    await recordStreams();
+    await runner.play(
+      `b: restore-asking {b}1 0 $p | restore-asking {b}1 0 $p | restore-asking {b}1 ${EXPIRE_AT_MS} $p absttl replace`,
+    );
+    await recordStreams();
+    await runner.play(`b: restore-asking {b}0 1 $p absttl | asking | set {b}5 x | asking | exists {b}0`);
+    await recordStreams();
+    await runner.play(`a: del {b}1 {b}9`);
+    await recordStreams();
+    await runner.play(`a: migrate 127.0.0.1 $BP '' 0 5000 keys {b}2 {b}9 {b}l`);
+    await recordStreams();
+    await runner.play(`a: migrate 127.0.0.1 $BP '' 0 5000 replace keys {b}6 {b}7 {b}6`);
+    await recordStreams();
+    await runner.play(
+      `a: migrate 127.0.0.1 $BP {b}4 0 5000 copy | migrate 127.0.0.1 $BP {b}4 0 5000 | migrate 127.0.0.1 $BP {b}4 0 5000 replace`,
+    );
+    await recordStreams();
+    await runner.play(`a- del {b}1
   a- del {b}3
   ${CLOSE}`);
-  await recordStreams();
-});
+    await recordStreams();
+  },
+  [
+    {
+      reason: "a master notifies its replicas of open slots",
+      ignored: /\*2\\r\\n\$4\\r\\nECHO\\r\\n\$\d+\\r\\nslotmesh:(migrating|importing|settled) [\w ]+\\r\\n/g,
+    },
+  ],
+);
 
 scenario("keys expire while the slot is open", async (runner, cluster) => {
   await runner.play(`

@@ -49,6 +49,8 @@ export class NodeMigration implements Migration {
   readonly inFlight: KeysInFlight;
   /** Emitted when keys stop being in flight while writes are paused. A manual failover waits for that. */
   readonly settledWhilePaused = new Emitter();
+  /** Emitted before a MIGRATE sends its keys. */
+  readonly starting = new Emitter();
   readonly #links = new TargetLinks();
   readonly #deadlines = new Deadlines();
   readonly #jobs = new Set<MigrateJob>();
@@ -63,6 +65,7 @@ export class NodeMigration implements Migration {
   }
 
   begin(client: Client, request: MigrateRequest): void {
+    this.starting.emit();
     const connection = connectionOf(client);
     const { database } = client;
     this.parts.blockedClients.block(connection, 0, {});

@@ -458,7 +458,7 @@ export class Workload {
     );
     connection.close();
     if (isError(replies[0]) || !Array.isArray(replies.at(-1))) return;
-    // A replica does not know that the slot is open, so it reports the keys on the other shard as missing.
+    // A replica of the target that has lagged since before the migration can learn of the new owner first.
     if (!server.isMaster && sentAtMs < history.keyMigrationEndedAtMs) return;
     if (history.mayLackMovedKeys || history.nodesLackingMovedKeys.has(server.name)) return;
     const [from = 0, to = 0, ledgerLength = 0] = numbersOf(replies.at(-1)!);

@@ -1,0 +1,83 @@
+// Tracks the slots whose keys a key-by-key migration has split between two shards. A replica redirects the reads of
+// the keys that it lacks in such a slot (cluster/route.ts).
+//
+// The marks are part of the dataset: the log has their changes in order with the keys, and each snapshot has them all.
+// A source keeps the mark of a slot that has left, because its replicas may learn of the new owner much later.
+import { UNFILLED } from "../../cluster/slot-table.ts";
+import type { ClusterState } from "../../cluster/state.ts";
+import {
+  formatSplitRecord,
+  parseSplitRecord,
+  type SplitMark,
+  type SplitRecord,
+} from "../../migration/split-records.ts";
+import { CONTROL_RECORD_FIELD } from "../../rdb/writer.ts";
+import type { Changes } from "../writes/changes.ts";
+import type { ExecutionFrame } from "../writes/frame.ts";
+
+/** The AUX field in which Valkey lists its open slots, such as `5>id,7<id,`. */
+const VALKEY_FIELD = "cluster-slot-states";
+
+export class SplitSlots {
+  readonly #marks = new Map<number, SplitMark>();
+
+  constructor(
+    private readonly changes: Changes,
+    private readonly frame: ExecutionFrame,
+  ) {}
+
+  has(slot: number): boolean {
+    return this.#marks.has(slot);
+  }
+
+  /** The records that a snapshot must include. */
+  get controlRecords(): string[] {
+    const groups = Map.groupBy(this.#marks.keys(), (slot) => this.#marks.get(slot)!);
+    return Array.from(groups, ([mark, slots]) => formatSplitRecord({ mark, slots }));
+  }
+
+  /** Master: makes the marks follow the open slots. */
+  update({ myself, slots }: Readonly<ClusterState>): void {
+    for (const [slot, target] of slots.migrating)
+      if (target !== UNFILLED) this.set(slot, `migrating ${myself.id}`);
+    for (const [slot, source] of slots.importing)
+      if (!slots.migrating.has(slot)) this.set(slot, `importing ${source}`);
+    for (const [slot, mark] of this.#marks) {
+      const isOpen = slots.migrating.has(slot) || slots.importing.has(slot);
+      if (!isOpen && (slots.owner(slot) === myself || mark.startsWith("importing")))
+        this.set(slot, "settled");
+    }
+  }
+
+  /** Changes a slot's mark, and logs the change. */
+  set(slot: number, mark: SplitRecord["mark"]): void {
+    if ((this.#marks.get(slot) ?? "settled") === mark) return;
+    this.#store(slot, mark);
+    this.frame.run(() => this.changes.logControlRecord(formatSplitRecord({ mark, slots: [slot] }), slot));
+  }
+
+  #store(slot: number, mark: SplitRecord["mark"]): void {
+    if (mark === "settled") this.#marks.delete(slot);
+    else this.#marks.set(slot, mark);
+  }
+
+  /** Applies a control record from the master or the AOF. */
+  onControlRecord(text: string): void {
+    const record = parseSplitRecord(text);
+    for (const slot of record?.slots ?? []) this.set(slot, record!.mark);
+  }
+
+  /** Applies an AUX field of a snapshot that is being loaded. */
+  onAuxField(name: string, value: string): void {
+    const record = name === CONTROL_RECORD_FIELD ? parseSplitRecord(value) : undefined;
+    for (const slot of record?.slots ?? []) this.#store(slot, record!.mark);
+    if (name !== VALKEY_FIELD) return;
+    for (const [, slot, direction] of value.matchAll(/\b(\d{1,5})([<>])/g))
+      this.#store(Number(slot), direction === ">" ? "migrating" : "importing");
+  }
+
+  /** Call before a full sync replaces the dataset. */
+  reset(): void {
+    this.#marks.clear();
+  }
+}
