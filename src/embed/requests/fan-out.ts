@@ -48,8 +48,9 @@ export async function runWithoutKeys(
 }
 
 /**
- * Returns a function that is true while no master's slots have changed. Returns undefined if two masters have a
- * slot's keys: the source of a migration shows them until shortly after it has learned that the target has taken over.
+ * Returns a function that is true while no master's slots have changed, and no key has migrated. Returns undefined if two
+ * masters have a slot's keys: the source of a migration shows them until shortly after it has learned that the target
+ * has taken over.
  */
 function takeCensus(masters: readonly EmbeddedNode[]): (() => boolean) | undefined {
   const clusters = masters.filter(({ isRunning }) => isRunning).map(({ cluster }) => cluster);
@@ -58,7 +59,16 @@ function takeCensus(masters: readonly EmbeddedNode[]): (() => boolean) | undefin
   const claims = selves.map(({ slots }) => slots.slice());
   const claimCount = selves.reduce((sum, { slotCount }) => sum + slotCount, 0);
   if (claimCount > countSlots(claims.reduce(unionOf, emptyBitmap()))) return undefined;
-  return () => selves.every(({ slots }, i) => bitmapsEqual(slots, claims[i]!));
+  const migrated = masters.map(countMigratedKeys).join();
+  return () =>
+    masters.map(countMigratedKeys).join() === migrated &&
+    selves.every(({ slots }, i) => bitmapsEqual(slots, claims[i]!));
+}
+
+/** Returns the number of keys that MIGRATE has sent to the node. */
+function countMigratedKeys({ latest }: EmbeddedNode): number {
+  const { stats, table } = latest.layers.base;
+  return stats.calls[table.rows.findIndex(({ fullName }) => fullName === "restore-asking")] ?? 0;
 }
 
 async function runOnce(request: Request, nodes: readonly EmbeddedNode[]): Promise<CommandReply> {

@@ -14,8 +14,8 @@
 // start, and those of all slots from the one at which phase 0 has ended early. That slot plus 1 takes the place of the
 // master's cursor, because proxies learn of a move at different times, and the next proxy may not count it.
 //
-// A restart or a new epoch of a master counts as a move of its slots. To a proxy that is younger than the iteration,
-// all slots have moved.
+// A restart of a master, a new epoch or a key that MIGRATE sends there counts as a move of its slots. To a proxy that is
+// younger than the iteration, all slots have moved.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 
 const SLOT_BITS = 14n;

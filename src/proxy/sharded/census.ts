@@ -4,7 +4,7 @@ import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import { readReply } from "../../resp/reply-reader.ts";
 import { hasKeptSlot, type OwnSlots } from "../routing/slot-scan.ts";
-import { uncheckedError } from "../upstream/process-check.ts";
+import { countMigratedKeys, uncheckedError } from "../upstream/process-check.ts";
 import type { ShardSet } from "../upstream/shard-set.ts";
 import type { ProxyShard } from "../upstream/shard.ts";
 import { fetchOwnSlots, query } from "./scanning.ts";
@@ -19,7 +19,7 @@ interface Report extends OwnSlots {
 export interface Census {
   /** The masters, and the targets of their key-by-key migrations, which may own no slot yet. */
   readonly shards: readonly ProxyShard[];
-  /** Resolves with true if no slot or key has left a master since the census. */
+  /** Resolves with true if no slot or key has moved since the census. */
   isCurrent(): Promise<boolean>;
 }
 
@@ -58,9 +58,14 @@ export async function takeCensus(set: ShardSet): Promise<Census | undefined> {
   const targets = reports.flatMap(({ migrating }) =>
     [...migrating].flatMap(([slot, to]) => redirects.followRedirect(`ASK ${slot} ${to}`)?.shard ?? []),
   );
-  return {
-    shards: [...new Set([...masters, ...targets])],
-    isCurrent: async () =>
-      (await Promise.all(masters.map(reportOf))).every((after, i) => hasKeptAll(reports[i]!, after)),
+  const shards = [...new Set([...masters, ...targets])];
+  // The reports do not show the keys that return from a cancelled migration.
+  const countMigrated = async (): Promise<string> =>
+    (await Promise.all(shards.map((shard) => countMigratedKeys(set, shard)))).join();
+  const migrated = await countMigrated();
+  const isCurrent = async (): Promise<boolean> => {
+    const [later, migratedLater] = await Promise.all([Promise.all(masters.map(reportOf)), countMigrated()]);
+    return migratedLater === migrated && later.every((after, i) => hasKeptAll(reports[i]!, after));
   };
+  return { shards, isCurrent };
 }

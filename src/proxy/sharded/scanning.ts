@@ -26,7 +26,7 @@ import {
   type SlotScanPosition,
 } from "../routing/slot-scan.ts";
 import type { ShardLink } from "../upstream/link.ts";
-import { checkEpoch, checkProcess } from "../upstream/process-check.ts";
+import { checkImports, checkProcess, countMigratedKeys } from "../upstream/process-check.ts";
 import { DEFAULT_PROFILE } from "../upstream/profile.ts";
 import {
   bulksOf,
@@ -38,7 +38,7 @@ import {
 } from "../upstream/reply-collector.ts";
 import { withCursor } from "../upstream/scan-reply.ts";
 import type { ShardSet } from "../upstream/shard-set.ts";
-import type { ProxyShard } from "../upstream/shard.ts";
+import type { Imports, ProxyShard } from "../upstream/shard.ts";
 import type { ShardRouter } from "./router.ts";
 
 /** Maximum number of slots listed per SCAN call, and the number of slots queried concurrently. */
@@ -56,7 +56,7 @@ export function scan(router: ShardRouter, args: Args): void {
   const { slots, shards } = router.set;
   if (slots !== undefined) {
     const stop = slotPositionAt(cursor, slots, nowMs());
-    if (cursor === 0n) readEpochs(router.set, stop);
+    if (cursor === 0n) readImports(router.set, stop);
     if (stop.isListing) return listMoved(router, args, slots, stop);
     const synced = syncSlotMap(router.set, stop);
     return step(
@@ -80,14 +80,14 @@ export function scan(router: ShardRouter, args: Args): void {
   );
 }
 
-/** Reads each master's epoch at the start of an iteration, so that only a later change makes it list slots again. */
-function readEpochs(set: ShardSet, { startedAtSeconds }: SlotScanPosition): void {
+/** Reads each master's imports at the start of an iteration, so that only a later change makes it list slots again. */
+function readImports(set: ShardSet, { startedAtSeconds }: SlotScanPosition): void {
   for (const shard of set.shards)
-    void fetchOwnSlots(shard).then(
-      ({ configEpoch }) =>
-        checkEpoch(set, shard, configEpoch, Math.max(startedAtSeconds * 1000 - 1, nowMs() - LATE_REPLY_MS)),
+    void fetchSlotsAndImports(set, shard).then(
+      (imports) =>
+        checkImports(set, shard, imports, Math.max(startedAtSeconds * 1000 - 1, nowMs() - LATE_REPLY_MS)),
       (error: unknown) => {
-        // The iteration's last phase reads the epoch again, and reports the error.
+        // The iteration's last phase reads them again, and reports the error.
         if (!(error instanceof ReplyError)) throw error;
       },
     );
@@ -221,9 +221,13 @@ async function movedKeys(
       if (owner === undefined) continue;
       const { shard, local } = owner;
       const to = local.migrating.get(slot);
-      if (shard === slots.masterOf(slot) && to === undefined && !mustList(slots, stop, slot)) continue;
+      // The target of a cancelled migration has keys until they are moved back.
+      const former =
+        to === undefined ? masters.find((each) => each.local.importing.has(slot))?.shard : undefined;
+      if (shard === slots.masterOf(slot) && (to ?? former) === undefined && !mustList(slots, stop, slot))
+        continue;
       const target = to === undefined ? undefined : redirects?.followRedirect(`ASK ${slot} ${to}`)?.shard;
-      listings.push(keysOf(slot, [shard, target]));
+      listings.push(keysOf(slot, [former, shard, target]));
       listed.set(slot, owner);
     }
     for (const key of (await Promise.all(listings)).flat()) keys.push(key);
@@ -241,7 +245,12 @@ async function firstDepartedSlot(
     [...new Set(listed.values())].map(({ shard }) => fetchMasterSlots(set, shard)),
   );
   const current = new Map(masters.map(({ shard, local }) => [shard, local]));
-  return [...listed].find(([slot, { shard, local }]) => !hasKeptSlot(local, current.get(shard)!, slot))?.[0];
+  return [...listed].find(([slot, { shard, local: before }]) => {
+    const after = current.get(shard)!;
+    // Keys that reach a master without an import have returned from a cancelled migration.
+    const hasReturnedKeys = after.migratedKeyCount !== before.migratedKeyCount && after.importing.size === 0;
+    return hasReturnedKeys || !hasKeptSlot(before, after, slot);
+  })?.[0];
 }
 
 /** Returns true if the slot map changes in time. */
@@ -257,20 +266,25 @@ async function waitForTopologyChange(set: ShardSet): Promise<boolean> {
 
 interface MasterSlots {
   readonly shard: ProxyShard;
-  readonly local: OwnSlots;
+  readonly local: OwnSlots & Imports;
 }
 
 export const fetchOwnSlots = async (shard: ProxyShard): Promise<OwnSlots> =>
   readOwnSlots(String(readReply(await query(shard, "CLUSTER", "NODES"))));
 
+async function fetchSlotsAndImports(set: ShardSet, shard: ProxyShard): Promise<OwnSlots & Imports> {
+  const [own, migratedKeyCount] = await Promise.all([fetchOwnSlots(shard), countMigratedKeys(set, shard)]);
+  return { ...own, migratedKeyCount };
+}
+
 async function fetchMasterSlots(set: ShardSet, shard: ProxyShard): Promise<MasterSlots> {
-  const local = await fetchOwnSlots(shard);
-  checkEpoch(set, shard, local.configEpoch, nowMs());
+  const local = await fetchSlotsAndImports(set, shard);
+  checkImports(set, shard, local, nowMs());
   await checkProcess(set, shard, shard.link(DEFAULT_PROFILE, 0));
   return { shard, local };
 }
 
-/** @param shards the migration's source, then its target; in this order, a moving key cannot be missed */
+/** @param shards in the order in which the keys move, so that a moving key cannot be missed */
 async function keysOf(slot: number, shards: readonly (ProxyShard | undefined)[]): Promise<readonly string[]> {
   const keys: string[] = [];
   for (const shard of shards)

@@ -1,17 +1,18 @@
 // Notices the changes of a shard that the slot map does not show, and after which SCAN would skip keys: a restart,
-// because each process has its own hash order, and a slot that has left and returned.
+// because each process has its own hash order, and a slot or a key that has left and returned.
 import { nowMs } from "../../io/clock.ts";
 import { byteText } from "../../resp/byte-text.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import { ReplyError } from "../../resp/errors.ts";
-import { infoFields, numberIn } from "../../resp/info-fields.ts";
+import { attributesIn, infoFields, numberIn } from "../../resp/info-fields.ts";
 import type { ShardLink } from "./link.ts";
 import { DEFAULT_PROFILE } from "./profile.ts";
 import { errorText, isError, sendRequest } from "./reply-collector.ts";
 import type { ShardSet } from "./shard-set.ts";
-import type { ProxyShard } from "./shard.ts";
+import type { Imports, ProxyShard } from "./shard.ts";
 
 const INFO_SERVER = encodeRequest(["INFO", "server"]);
+const INFO_COMMANDSTATS = encodeRequest(["INFO", "commandstats"]);
 const DENIED = /^(NOPERM|NOAUTH|ERR unknown command)/;
 const UPTIME_PRECISION_MS = 1000;
 
@@ -24,6 +25,20 @@ export const uncheckedError = (commands: string, change: string): ReplyError =>
     `ERR this command could miss keys after ${change}: allow the user of the shards to run ${commands}, or accept that with 'refuse_partial: false'`,
   );
 
+/** Resolves with no fields if INFO is denied and partial answers are accepted. */
+async function fetchInfo(set: ShardSet, shard: ProxyShard, request: Uint8Array, change: string) {
+  const reply = await sendRequest(shard.link(DEFAULT_PROFILE, 0), request);
+  if (isError(reply) && !DENIED.test(errorText(reply))) throw new ReplyError(errorText(reply));
+  if (isError(reply) && set.settings.refusesPartial) throw uncheckedError("INFO", change);
+  return infoFields(byteText(reply));
+}
+
+/** Resolves with the number of keys that MIGRATE has sent to the node. Rejects with a ReplyError. */
+export async function countMigratedKeys(set: ShardSet, shard: ProxyShard): Promise<number> {
+  const info = await fetchInfo(set, shard, INFO_COMMANDSTATS, "a key-by-key migration");
+  return Number(attributesIn(info, "cmdstat_restore-asking").get("calls") ?? 0);
+}
+
 /**
  * Call after a reply on the link. Updates the shard's `runId`, with one query per connection. The slots of a restarted
  * cluster node count as moved. Rejects with a ReplyError if the shard is unavailable.
@@ -31,11 +46,8 @@ export const uncheckedError = (commands: string, change: string): ReplyError =>
 export async function checkProcess(set: ShardSet, shard: ProxyShard, link: ShardLink): Promise<void> {
   const { connectionCount } = link;
   if (checkedConnections.get(link) === connectionCount) return;
-  const reply = await sendRequest(shard.link(DEFAULT_PROFILE, 0), INFO_SERVER);
-  if (isError(reply) && !DENIED.test(errorText(reply))) throw new ReplyError(errorText(reply));
-  if (isError(reply) && set.settings.refusesPartial) throw uncheckedError("INFO", "a restart");
+  const info = await fetchInfo(set, shard, INFO_SERVER, "a restart");
   checkedConnections.set(link, connectionCount);
-  const info = infoFields(byteText(reply));
   const runId = info.get("run_id");
   if (runId === undefined || runId === shard.runId) return;
   // Without evidence of a restart, the earlier estimate spares the first iteration its duplicates.
@@ -46,12 +58,15 @@ export async function checkProcess(set: ShardSet, shard: ProxyShard, link: Shard
 }
 
 /**
- * A master takes a new epoch with each slot that it receives, so its slots count as moved if the epoch has changed.
+ * A master takes a new epoch with each slot that it receives, but none when a cancelled migration returns its keys.
+ * So its slots count as moved if the epoch or the number of migrated keys has changed.
  * @param changedAtMs the latest time at which the change may have occurred
  */
-export function checkEpoch(set: ShardSet, shard: ProxyShard, configEpoch: number, changedAtMs: number): void {
-  if (configEpoch === shard.configEpoch) return;
-  shard.configEpoch = configEpoch;
+export function checkImports(set: ShardSet, shard: ProxyShard, imports: Imports, changedAtMs: number): void {
+  const { configEpoch, migratedKeyCount } = imports;
+  if (configEpoch === shard.imports?.configEpoch && migratedKeyCount === shard.imports.migratedKeyCount)
+    return;
+  shard.imports = { configEpoch, migratedKeyCount };
   markSlotsAsMoved(set, shard, changedAtMs);
 }
 

@@ -13,6 +13,12 @@ import { type ConnectionProfile, DEFAULT_PROFILE, keyOf } from "./profile.ts";
 import { isError, replyWithin } from "./reply-collector.ts";
 import type { StatsTree } from "./stats-tree.ts";
 
+/** The values that change when a master receives a slot or a key. */
+export interface Imports {
+  readonly configEpoch: number;
+  readonly migratedKeyCount: number;
+}
+
 /** Used if the pool has no `timeout`. */
 const CONNECT_TIMEOUT_MS = 2000;
 const NO_LONGER_MASTER = "this node is no longer the master; the command may have been executed";
@@ -35,8 +41,8 @@ export class ProxyShard implements Destination {
   nodeId: string | undefined;
   /** Identifies the server's process. Undefined until SCAN has needed it (process-check.ts). */
   runId: string | undefined;
-  /** The master's epoch when SCAN last read it (process-check.ts). */
-  configEpoch: number | undefined;
+  /** The values that SCAN has last read (process-check.ts). */
+  imports: Imports | undefined;
   confirmation: Promise<void> | undefined;
   readonly counts: Counts = {
     connections: 0,

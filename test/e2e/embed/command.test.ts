@@ -166,6 +166,18 @@ describe("a cluster", () => {
     expect(await cluster.command("RENAME", "{a}1", "{a}2")).toBe("OK");
   });
 
+  test("SCAN finds a key that migrates to a master that has already answered", async () => {
+    const [target, slow, source] = [cluster.ownerOf("b"), cluster.ownerOf("c"), cluster.ownerOf("a")];
+    const slot = (await cluster.command("CLUSTER", "KEYSLOT", "a")) as number;
+    await cluster.command("SET", "a", 1);
+    await target.command("CLUSTER", "SETSLOT", slot, "IMPORTING", source.id);
+    await source.command("CLUSTER", "SETSLOT", slot, "MIGRATING", target.id);
+    await slow.command("CLIENT", "PAUSE", 500);
+    const scan = cluster.command("SCAN", 0);
+    await source.command("MIGRATE", target.host, target.port, "a", 0, 60_000);
+    expect(await scan).toEqual(["0", ["a"]]);
+  });
+
   test("runs a script once, whatever error it returns", async () => {
     const script = "redis.call('INCR', KEYS[1]) return redis.error_reply(ARGV[1])";
     const owner = cluster.ownerOf("a");
