@@ -389,6 +389,51 @@ test("--until needs the AOF of a node whose slots have moved since", async () =>
   expect((await read(target, { untilSecond: 300 })).gaps).toEqual([]);
 });
 
+test("--until needs the AOF of a node from which keys have migrated since", async () => {
+  const stop = { untilSecond: 250 };
+  const gapsOf = async (...paths: string[]): Promise<string[]> => (await read(paths, stop)).gaps;
+  const gap = [expect.stringContaining(`has imported slot ${slotOf("b")}`)];
+  const target = nodeWith("@200; SET a 1; @300; RESTORE-ASKING {b}3 0 x; RESTORE-ASKING {b}4 0 x");
+  const sourceWith = (log: string): string => nodeWith(`@200; MSET {b}1 1 {b}2 2 {b}3 3 {b}4 4; ${log}`);
+  expect(await gapsOf(target)).toEqual(gap);
+  expect(await gapsOf(target, sourceWith("@300; DEL {b}1 {b}2 {b}3 {b}4"))).toEqual([]);
+  // The source's clock is behind, so neither node seems to have the key at that time.
+  expect(await gapsOf(target, sourceWith("@249; DEL {b}3; @251; DEL {b}4"))).toEqual(gap);
+  expect((await read(nodeWith("@200; SET a 1; @300; SET a 2; DEL a"), stop)).gaps).toEqual([]);
+});
+
+test("--until needs the source of a key-by-key migration, even if its keys were deleted first", async () => {
+  const mark = (side: string, id: string): string => `ECHO slotmesh:${side}_${id.repeat(40)}_16383`;
+  const target = nodeWith(
+    `@200; SET a 1; @300; ${mark("importing", "a")}; @400; ECHO slotmesh:settled_16383`,
+  );
+  const gapsOf = async (untilSecond: number, ...logs: string[]): Promise<string[]> =>
+    (await read([target, ...logs.map((log) => nodeWith(log))], { untilSecond })).gaps;
+  const gap = [expect.stringContaining("has imported slot 16383")];
+  expect(await gapsOf(250)).toEqual(gap);
+  expect(await gapsOf(350)).toEqual(gap);
+  expect(await gapsOf(400)).toEqual([]);
+  expect(await gapsOf(250, `@200; SET b 1; @300; ${mark("migrating", "a")}`)).toEqual([]);
+  expect(await gapsOf(250, `@150; ${mark("migrating", "b")}`)).toEqual(gap);
+});
+
+test("--until is not satisfied by a node that had exported the slot before", async () => {
+  const slot = slotOf("b");
+  const target = nodeWith(`@200; SET a 1; @300; ECHO slotmesh:arrived_${slot}`);
+  const former = nodeWith(`@150; ${leaving(slot)}; ECHO slotmesh:staying_${slot}`);
+  expect((await read([target, former], { untilSecond: 250 })).gaps).toEqual([
+    expect.stringContaining(`has imported slot ${slot}`),
+  ]);
+});
+
+test("the target of an open slot is needed, although it owns no slot", async () => {
+  const nodes = { a: "1 0-16383", b: "2 " };
+  const open = confOf("a", nodes).nodesConf.replace("0-16383", `0-16383 [5->-${"b".repeat(40)}]`);
+  const source = nodeWith("SET a 1", { nodesConf: open });
+  expect((await read(source)).gaps).toEqual([expect.stringContaining("was migrating slot 5")]);
+  expect((await read([source, nodeWith("SET b 1", confOf("b", nodes))])).gaps).toEqual([]);
+});
+
 test("flushes at distant times cause a warning", async () => {
   const { gaps } = await read([nodeWith("@200; FLUSHALL"), nodeWith("@261; FLUSHALL")], LAST_FLUSH);
   expect(gaps).toEqual([expect.stringContaining("flushed at different times")]);

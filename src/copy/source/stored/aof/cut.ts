@@ -12,6 +12,7 @@ import {
   timeText,
 } from "./flushes.ts";
 import type { AofHistory, AofPosition } from "./history.ts";
+import { checkLaterImports } from "./moves.ts";
 import type { AofFile, OpenAof } from "./open-aof.ts";
 import type { AofShard } from "./shards.ts";
 
@@ -71,7 +72,7 @@ export async function chooseCuts(
       }
     if ("untilSecond" in stop) {
       checkTimes(cuts, stop.untilSecond, warnings);
-      checkLaterImports(cuts, gaps);
+      await checkLaterImports(cuts, gaps);
     } else {
       const flushes = new ClusterFlushes(cuts.map(({ history }) => history));
       checkRewrites(cuts, stop, flushes, gaps);
@@ -181,19 +182,6 @@ function checkTimes(cuts: readonly Cut[], second: number, warnings: string[]): v
     throw new OperatorError(`${aof.path}: ${cause} before ${timeText(first)}. ${available} ${OTHER_SOURCE}`);
   if (second > last)
     warnings.push(`${timeText(second)} is after the last write, so nothing is left out. ${available}`);
-}
-
-/** At the stop point, the keys of a slot that has moved since were on a node that may have left the cluster. */
-function checkLaterImports(cuts: readonly Cut[], gaps: string[]): void {
-  for (const { history } of cuts) {
-    const slot = history.laterImports
-      .values()
-      .find((first) => !cuts.some((cut) => cut.history !== history && cut.history.exports.has(first)));
-    if (slot !== undefined)
-      gaps.push(
-        `${history.aof.path} has imported slot ${slot} since that time. Add the AOF of the node that had the slot before.`,
-      );
-  }
 }
 
 /** The line of a plan. With `isOnlyFlushed`, the target keeps the later writes, so none is reported as left out. */

@@ -6,6 +6,7 @@ import { OperatorError } from "../../../../client/errors.ts";
 import { AofError, AofScanner } from "../../../../log/aof-scanner.ts";
 import { endsWithCommand } from "../../../../log/aof-tail.ts";
 import { parseControlRecord } from "../../../../migration/control-records.ts";
+import { parseSplitRecord } from "../../../../migration/split-records.ts";
 import { hasRdbSignature } from "../../../../rdb/header.ts";
 import { byteText } from "../../../../resp/byte-text.ts";
 import { nameSink } from "../../../sinks.ts";
@@ -58,8 +59,14 @@ export class AofHistory {
   hasMigration = false;
   /** The first slot of each atomic import after `untilSecond`. */
   readonly laterImports = new Set<number>();
-  /** The first slot of each atomic export. */
+  /** The first slot of each atomic export that had not ended by `untilSecond`. */
   readonly exports = new Set<number>();
+  /** The source's ID, for the slot of each key-by-key import that had not ended by `untilSecond`. */
+  readonly laterKeyImports = new Map<number, string>();
+  /** The IDs under which this shard has been the source of key-by-key migrations. */
+  readonly keyExporters = new Set<string>();
+  /** True if MIGRATE has sent a key here after `untilSecond`. */
+  hasLaterMigratedKey = false;
   /** When the base file's snapshot was taken. */
   baseSecond: number | undefined;
   isBaseEmpty = true;
@@ -164,11 +171,8 @@ export class AofHistory {
   #onCommand(name: string, argument: string, nextArgument: string): void {
     if (name === "SELECT") this.#database = Number(argument);
     // The scanner may have cut the list of slots, so only the first slot is reliable.
-    const record =
-      name === "ECHO" ? parseControlRecord(argument.replace(/( \d{1,5})[- ].*/, "$1")) : undefined;
-    if (record?.type === "database") this.#database = undefined;
-    if (record?.type === "leaving") this.exports.add(record.slots[0]!);
-    if (record?.type === "arrived" && this.afterUntil !== undefined) this.laterImports.add(record.slots[0]!);
+    if (name === "ECHO") this.#onControlRecord(argument.replace(/( \d{1,5})[- ].*/, "$1"));
+    this.hasLaterMigratedKey ||= name === "RESTORE-ASKING" && this.afterUntil !== undefined;
     this.hasMigration ||= name === "ECHO" && /^slotmesh:(arrived|leaving|left|stale) /.test(argument);
     if (name === "RESTORE-ASKING" || (name === "ECHO" && argument.startsWith("slotmesh:arrived "))) {
       this.lastImportWrites = this.#writes;
@@ -186,6 +190,22 @@ export class AofHistory {
     else if (CROSS_DATABASE_COMMAND.test(name))
       for (const database of EVERY_DATABASE) this.#onWrite(database);
     else this.#onWrite(this.#database);
+  }
+
+  #onControlRecord(text: string): void {
+    const isLater = this.afterUntil !== undefined;
+    const record = parseControlRecord(text);
+    if (record?.type === "database") this.#database = undefined;
+    if (record?.type === "leaving") this.exports.add(record.slots[0]!);
+    if (record?.type === "staying" && !isLater) this.exports.delete(record.slots[0]!);
+    if (record?.type === "arrived" && isLater) this.laterImports.add(record.slots[0]!);
+    const split = parseSplitRecord(text);
+    if (split === undefined) return;
+    const [[side, sourceId], slot] = [split.mark.split(" "), split.slots[0]!];
+    if (side !== "importing" && !isLater) this.laterKeyImports.delete(slot);
+    if (sourceId === undefined) return;
+    if (side === "migrating") this.keyExporters.add(sourceId);
+    else if (!this.laterKeyImports.has(slot)) this.laterKeyImports.set(slot, sourceId);
   }
 
   #onWrite(database: number): void {

@@ -19,6 +19,7 @@ import { chooseCuts, type Cuts, cutText, type StopPoint } from "./cut.ts";
 import { type Findings, flushText, timeText } from "./flushes.ts";
 import { AofHistory } from "./history.ts";
 import { withLatestDataFirst } from "./latest-data.ts";
+import { checkOpenSlots } from "./moves.ts";
 import { DiskAof, type OpenAof } from "./open-aof.ts";
 import { replay, type ReplayedShard } from "./replay.ts";
 import { type AofCluster, groupByShard } from "./shards.ts";
@@ -43,6 +44,7 @@ export async function openAofs(
     for (const aof of aofs) aof.open();
     const cluster = groupByShard(aofs);
     const findings: Findings = { warnings: [], gaps: [] };
+    checkOpenSlots(cluster, findings.gaps);
     const ordered = await Promise.all(cluster.shards.map(withLatestDataFirst));
     const cuts = await chooseCuts(ordered, stop, scan, findings);
     return await replayCuts(cuts, cluster, { decoder, stop, ...findings }, ui);
