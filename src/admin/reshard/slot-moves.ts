@@ -193,6 +193,9 @@ export class SlotMoves {
   async #runMove(move: SlotMove, startedAtMs: number, beforeBatch?: () => Promise<unknown>): Promise<void> {
     const method = this.#methodOf(move);
     const onProgress: OnProgress = (keysSent) => this.#showProgress(keysSent, startedAtMs);
+    // A slotmesh node saves by itself during an atomic migration.
+    const { target } = this.#pairOf(move);
+    const needsSave = method === "key by key" || target.dialect !== "slotmesh";
     for (const batch of this.#batchesOf(move, method)) {
       await beforeBatch?.();
       await this.#stopIfInterrupted();
@@ -201,13 +204,14 @@ export class SlotMoves {
       try {
         await moving.finally(() => (this.#current = undefined));
       } catch (error) {
-        throw error instanceof OperatorError ? this.#failureError(batch, error) : error;
+        if (!(error instanceof OperatorError)) throw error;
+        // The earlier keys have left the source. The first failure is the one to report.
+        if (needsSave) await Promise.allSettled([saveTarget(target.node)]);
+        throw this.#failureError(batch, error);
       }
       onProgress(0);
     }
-    // A slotmesh node saves by itself during an atomic migration.
-    const { target } = this.#pairOf(move);
-    if (method === "key by key" || target.dialect !== "slotmesh") await saveTarget(target.node);
+    if (needsSave) await saveTarget(target.node);
     // These methods end before the other nodes know the new owner, which the next move may depend on.
     if (method !== "MIGRATESLOTS") await this.cluster.untilAgreed();
   }

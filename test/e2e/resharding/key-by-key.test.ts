@@ -161,3 +161,20 @@ test("a target with snapshots has saved the keys when the command ends", async (
   expect(await redis.client.ask("DBSIZE")).toBeGreaterThan(0);
   expect(await redis.client.text("INFO", "persistence")).toContain("rdb_changes_since_last_save:0\r");
 });
+
+test("a target with snapshots saves the keys that have moved before a failure", async () => {
+  const cluster = await MixedMasters.start(scope, [
+    startRedis(scope, MASTER_FLAGS),
+    startSlotmesh(scope, MASTER_FLAGS),
+    startRedis(scope, { ...MASTER_FLAGS, save: "3600 1", "proto-max-bulk-len": "1mb" }),
+  ]);
+  await cluster.addData(SLOTS);
+  const [ours, redis] = cluster.masters as [Master, Master];
+  const child = cluster.begin(...cluster.allTo(redis).filter((word) => word !== "--yes"));
+  await child.waitForOutput("(yes/no)");
+  await ours.client.ok("SET", keyIn(200), crypto.getRandomValues(Buffer.alloc(2 << 20)));
+  child.writeInput("yes\n");
+  expect((await child.exited).code).toBe(1);
+  expect(await redis.client.ask("DBSIZE")).toBeGreaterThan(0);
+  expect(await redis.client.text("INFO", "persistence")).toContain("rdb_changes_since_last_save:0\r");
+});
