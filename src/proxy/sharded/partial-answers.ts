@@ -1,27 +1,18 @@
 // Refuses the requests that would see one shard although they need all. A slotmesh node checks the calls of its
-// scripts itself. For other servers and earlier releases, the proxy searches the source of a script without keys.
-import { coversKeyspace } from "../../commands/row.ts";
+// scripts itself. For other servers and earlier releases, the proxy searches the script's source.
 import type { CommandTable, Row } from "../../commands/table.ts";
 import { digest } from "../../io/hash.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import type { ClientPool, ProxyClient } from "../connection/client.ts";
 import type { Links, ShardSet } from "../upstream/shard-set.ts";
+import { callsOf, keyOf, type ScriptCalls } from "./script-source.ts";
 import { hasUnconfinedPatterns } from "./sort-patterns.ts";
 
-/** Matches a comment, a string, or a call with a literal command name. Only the call has groups. */
-const TOKEN =
-  /(?:--)?\[\[[^]*?(?:\]\]|$)|--.*|\b(?:redis|server)\.p?call\s*\(\s*(["'])(\w+)\1|"[^"\n]*"?|'[^'\n]*'?/g;
 const MAX_DIGESTS = 10_000;
-
-/** Returns the first command of a script that needs the keys of all shards. */
-function keyspaceCallOf(source: string, table: CommandTable): string | undefined {
-  for (const [, , name] of source.matchAll(TOKEN)) {
-    const row = name === undefined ? undefined : table.named(name);
-    if (row !== undefined && coversKeyspace(row.command)) return row.fullName.toUpperCase();
-  }
-  return undefined;
-}
+const FOREIGN_KEY = new ReplyError(
+  "ERR a script runs on one shard, and this one uses a key of another: pass each key in KEYS with a common hash tag, or set 'refuse_partial: false'",
+);
 
 interface RequestRouter {
   readonly client: ProxyClient;
@@ -32,17 +23,17 @@ interface RequestRouter {
 }
 
 export class PartialAnswers {
-  /** The result of `keyspaceCallOf` by SHA1, for the scripts that have such a call. */
-  readonly #keyspaceCalls = new Map<string, string>();
+  /** The result of `callsOf` by SHA1, for the scripts that have such calls. */
+  readonly #calls = new Map<string, ScriptCalls>();
   /** For a postponed request: why its shard was unreachable. */
   readonly #failures = new WeakMap<ProxyClient, ReplyError>();
 
-  /** Remembers a script for EVALSHA. Returns its first command that needs the keys of all shards. */
-  inspect(source: string, table: CommandTable): string | undefined {
-    const name = keyspaceCallOf(source, table);
-    if (name !== undefined && this.#keyspaceCalls.size < MAX_DIGESTS)
-      this.#keyspaceCalls.set(digest("sha1", bytesOf(source)), name);
-    return name;
+  /** Remembers a script for EVALSHA. Returns its calls that can need another shard. */
+  inspect(source: string, table: CommandTable): ScriptCalls {
+    const calls = callsOf(source, table);
+    const hasCalls = calls.keyspaceCall !== undefined || calls.keyExpressions.length > 0;
+    if (hasCalls && this.#calls.size < MAX_DIGESTS) this.#calls.set(digest("sha1", bytesOf(source)), calls);
+    return calls;
   }
 
   /** Checks the current request. Returns false if it was postponed. Throws a ReplyError to refuse it. */
@@ -52,7 +43,7 @@ export class PartialAnswers {
     if (hasUnconfinedPatterns(set, pool.args, row, partition))
       throw router.crossSlotError("the key of SORT and the keys of its patterns");
     const link = links.writes[partition]!;
-    const error = link.isOpen && link.checksScripts ? undefined : this.#scriptError(router, row);
+    const error = link.isOpen && link.checksScripts ? undefined : this.#scriptError(router, row, partition);
     if (error === undefined) return true;
     const failure = link.isOpen ? error : this.#failures.get(client);
     this.#failures.delete(client);
@@ -65,17 +56,27 @@ export class PartialAnswers {
   }
 
   #scriptError(
-    { pool: { args, commands } }: RequestRouter,
+    { pool: { args, commands }, set }: RequestRouter,
     { command: { runs } }: Row,
+    partition: number,
   ): ReplyError | undefined {
-    if (runs === undefined || args.number(2) !== 0) return undefined;
-    const name =
+    // The nodes of every cluster refuse the keys of other shards.
+    const isIndependent = set.slots === undefined;
+    if (runs === undefined || (!isIndependent && args.number(2) !== 0)) return undefined;
+    const calls =
       runs === "script"
         ? this.inspect(args.latin1(1), commands.table)
-        : this.#keyspaceCalls.get(args.latin1(1).toLowerCase());
-    if (name === undefined) return undefined;
-    return new ReplyError(
-      `ERR a script without keys runs on one shard, so its ${name} would miss the others: send ${name} outside the script, pass a key to choose a shard, or set 'refuse_partial: false'`,
-    );
+        : this.#calls.get(args.latin1(1).toLowerCase());
+    if (calls === undefined) return undefined;
+    const { keyspaceCall: name, keyExpressions } = calls;
+    if (name !== undefined && args.number(2) === 0)
+      return new ReplyError(
+        `ERR a script without keys runs on one shard, so its ${name} would miss the others: send ${name} outside the script, pass a key to choose a shard, or set 'refuse_partial: false'`,
+      );
+    const isForeign = (expression: string): boolean => {
+      const key = keyOf(expression, args);
+      return key !== undefined && set.partitionOf(bytesOf(key), 0, key.length) !== partition;
+    };
+    return isIndependent && keyExpressions.some(isForeign) ? FOREIGN_KEY : undefined;
   }
 }

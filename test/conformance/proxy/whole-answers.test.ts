@@ -126,7 +126,28 @@ test("in front of Redis, the proxy refuses a script without keys that covers the
   expect(await own.ask("EVAL", harmless, 0)).toBe(2);
 });
 
-test("such a script gets the error of an unreachable shard", async () => {
+test("in front of Redis, the proxy refuses a script whose source names a key of another shard", async () => {
+  const own = await (await startInProcessProxy(scope, { servers: serverLines(shards) })).connect();
+  await own.ok("MSET", ...KEYS.flatMap((key) => [key, key]));
+  for (const scriptFor of [
+    (key: string) => `return redis.call('get', '${key}')`,
+    () => `return redis.pcall("GET", ARGV[1])`,
+    (key: string) => `return redis.call('get', ARGV[2] .. "${key.slice(1)}")`,
+  ]) {
+    const outcomes = new Set<unknown>();
+    for (const key of KEYS) {
+      const [script, args] = [scriptFor(key), [1, KEYS[0]!, key, key[0]!]];
+      const reply = await own.ask("EVAL", script, ...args);
+      expect(await own.ask("EVALSHA", await own.text("SCRIPT", "LOAD", script), ...args)).toBe(reply);
+      outcomes.add(reply === key ? "found" : String(reply).slice(0, 32));
+    }
+    expect(outcomes).toEqual(new Set(["found", "-ERR a script runs on one shard,"]));
+  }
+  for (const key of KEYS)
+    expect(await own.ask("EVAL", "return redis.call('echo', ARGV[1])", 1, KEYS[0]!, key)).toBe(key);
+});
+
+test("a script that the proxy would refuse gets the error of an unreachable shard", async () => {
   const servers = (await freePorts(2)).map((port) => `127.0.0.1:${port}:1`);
   const own = await (await startInProcessProxy(scope, { servers })).connect();
   expect(await own.ask("EVAL", "return redis.call('dbsize')", 0)).toStartWith("-ERR shard ");
