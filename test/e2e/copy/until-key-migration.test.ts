@@ -24,7 +24,7 @@ test("a restore to a time before or during the move is whole, or fails", async (
   const keys = [1, 2].map((n) => `{${tagsFor([5])[0]}}${n}`);
   await source.client.mustAll(keys.map((key) => ["SET", key, 1]));
   const setSlots = ({ client }: Master, ...state: string[]): Promise<unknown> =>
-    client.mustAll(slots.map((slot) => ["CLUSTER", "SETSLOT", slot, ...state]));
+    client.mustAll(Array.from(slots, (slot) => ["CLUSTER", "SETSLOT", slot, ...state]));
   await setSlots(target, "IMPORTING", source.id);
   await setSlots(source, "MIGRATING", target.id);
   const seconds: number[] = [];

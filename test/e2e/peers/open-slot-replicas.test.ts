@@ -55,7 +55,8 @@ describe.skipIf(!PEERS.every(hasPeer))("an open slot", () => {
     const ours = [0, 1].map(() => startSlotmesh(scope, FLAGS));
     const peers = [0, 1].flatMap(() => [
       startRedis(scope, FLAGS),
-      ...PEERS.map((peer) => startPeer(scope, peer, FLAGS)),
+      startPeer(scope, "redis", FLAGS),
+      startPeer(scope, "valkey", FLAGS),
     ]);
     const { bystander, masters } = await MixedMasters.start(scope, [...ours, ...peers]);
     const [source, ...replicas] = masters as [Master, ...Master[]];

@@ -72,7 +72,10 @@ export async function chooseCuts(
       }
     if ("untilSecond" in stop) {
       checkTimes(cuts, stop.untilSecond, warnings);
-      await checkLaterImports(cuts, gaps);
+      await checkLaterImports(
+        cuts.map(({ history }) => history),
+        gaps,
+      );
     } else {
       const flushes = new ClusterFlushes(cuts.map(({ history }) => history));
       checkRewrites(cuts, stop, flushes, gaps);

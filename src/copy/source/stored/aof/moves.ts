@@ -4,13 +4,11 @@ import { UNFILLED } from "../../../../cluster/slot-table.ts";
 import { AofError, AofScanner } from "../../../../log/aof-scanner.ts";
 import { byteText } from "../../../../resp/byte-text.ts";
 import { ReplyReader } from "../../../../resp/reply-reader.ts";
-import type { Cut } from "./cut.ts";
 import type { AofHistory } from "./history.ts";
 import { type AofCluster, myselfIn } from "./shards.ts";
 
 /** At the time of `--until`, the keys of a slot that has moved since were on a node that may have left the cluster. */
-export async function checkLaterImports(cuts: readonly Cut[], gaps: string[]): Promise<void> {
-  const histories = cuts.map(({ history }) => history);
+export async function checkLaterImports(histories: readonly AofHistory[], gaps: string[]): Promise<void> {
   for (const history of histories) {
     const others = histories.filter((other) => other !== history);
     const slot = findSlotWithoutSource(history, others) ?? (await findKeyWithoutSource(history, others));
