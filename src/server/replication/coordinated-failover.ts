@@ -26,7 +26,7 @@ import type { AckWaiters } from "./ack-waiters.ts";
 import type { ReplicationMaster } from "./master.ts";
 import type { ReplicationReplica } from "./replica.ts";
 import type { RoleTransitions } from "./role-transitions.ts";
-import { masterauthHashes, mayReceiveLogin } from "./replica-proofs.ts";
+import { masterauthHashes, verifiedAmong } from "./replica-proofs.ts";
 import type { ReplicationState } from "./state.ts";
 
 interface FailoverParts {
@@ -125,7 +125,8 @@ export class CoordinatedFailover {
       return replicas.filter(({ ip, port }) => ip === target.host && port === target.port);
     const { config, users } = this.parts;
     const hashes = masterauthHashes(users, config.text("masterauth"));
-    const verified = replicas.filter((link) => mayReceiveLogin(users, link, hashes));
+    const verifiedLinks = verifiedAmong(users, replicas, hashes);
+    const verified = replicas.filter((link) => verifiedLinks.has(link));
     // A replica acknowledges the commands that it has skipped, so its offset does not show that it lacks keys.
     const confirmed = verified.filter((link) => link.phase === "online" && !types.mayLack(link));
     return confirmed.length > 0 ? confirmed : verified;

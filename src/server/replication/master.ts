@@ -29,7 +29,7 @@ import type { FullSyncScheduler } from "./full-sync-scheduler.ts";
 import type { ReplicaFeatures } from "./replica-features.ts";
 import { streamVersionOf } from "./replica-formats.ts";
 import { ReplicaLink } from "./replica-link.ts";
-import { Challenge, provableHashes } from "./replica-proofs.ts";
+import { Challenge, ChallengePoints, provableHashes } from "./replica-proofs.ts";
 import type { ReplicaTypes } from "./replica-types.ts";
 import { ACK_EVERY_MS, WriteAcks, type WriteAcksParts } from "./write-acks.ts";
 import type { WriteHold } from "./write-hold.ts";
@@ -61,6 +61,7 @@ export class ReplicationMaster {
   readonly progressed = new Emitter();
   /** By client ID. Includes clients that have only sent REPLCONF. */
   readonly #links = new Map<number, ReplicaLink>();
+  readonly #challengePoints = new ChallengePoints();
   #pingedAtMs = 0;
   #lastReplicaAtMs = 0;
   #budgetBytes = BYTES_PER_ITERATION;
@@ -173,7 +174,8 @@ export class ReplicationMaster {
 
   challenge(client: Client): string {
     const link = this.#linkOf(connectionOf(client));
-    return (link.challenge ??= new Challenge(this.#provableHashes, link.user)).text;
+    link.challenge ??= new Challenge(this.#challengePoints.update(this.#provableHashes), link.user);
+    return link.challenge.text;
   }
 
   handleProof(client: Client, proof: string): void {

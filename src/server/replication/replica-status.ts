@@ -46,7 +46,7 @@ export function replicationFields(
   machine: ReplicaMachine,
   backlog: Backlog,
   config: Config,
-  isVerified: ((link: ReplicaLink) => boolean) | undefined,
+  verified: ReadonlySet<ReplicaLink> | undefined,
 ): readonly Field[] {
   const isReplica = machine.master !== undefined;
   const hasDiverged = mayDifferFromStream && !hasHistory;
@@ -55,12 +55,12 @@ export function replicationFields(
   return [
     ["role", isReplica ? "slave" : "master"],
     ...(isReplica ? masterLinkFields(machine, backlog.end, config, hasDiverged) : []),
-    ...(isVerified && replicas.length > 0 ? [[MARKING_FIELD, 1] satisfies Field] : []),
+    ...(verified && replicas.length > 0 ? [[MARKING_FIELD, 1] satisfies Field] : []),
     ["connected_slaves", replicas.length],
     ...(hasMinimum ? [["min_slaves_good_slaves", goodCount] satisfies Field] : []),
     ...replicas.map((link, i): Field => [
       `slave${i}`,
-      { ...replicaStatus(link), ...(isVerified?.(link) === false && { unverified: 1 }) },
+      { ...replicaStatus(link), ...(verified?.has(link) === false && { unverified: 1 }) },
     ]),
     ...types.fields(),
     ["master_failover_state", failover],

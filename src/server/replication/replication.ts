@@ -16,7 +16,7 @@ import type { NodeRole } from "../base/role.ts";
 import type { NodeAof } from "../persistence/aof/aof.ts";
 import type { ReplicationMaster } from "./master.ts";
 import type { ReplicationReplica } from "./replica.ts";
-import { mayReceiveLogin, type ReplicaCredentials } from "./replica-proofs.ts";
+import { verifiedAmong } from "./replica-proofs.ts";
 import type { SavedAckState } from "./saved-ack-state.ts";
 import type { SavedPosition } from "./saved-position.ts";
 import type { ReplicationState } from "./state.ts";
@@ -147,8 +147,8 @@ export class NodeReplication implements Replication {
   fields(reader?: User): readonly Field[] {
     const { backlog, config, users } = this.parts;
     const hashes = this.state.isClusterMember ? [] : Array.from(reader?.rules.passwordHashes ?? []);
-    const isVerified =
-      hashes.length === 0 ? undefined : (link: ReplicaCredentials) => mayReceiveLogin(users, link, hashes);
-    return replicationFields(this.state, this.master, this.replica.machine, backlog, config, isVerified);
+    const verified =
+      hashes.length === 0 ? undefined : verifiedAmong(users, this.master.listedReplicas, hashes);
+    return replicationFields(this.state, this.master, this.replica.machine, backlog, config, verified);
   }
 }
