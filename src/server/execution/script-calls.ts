@@ -265,12 +265,14 @@ export class ScriptCalls {
     const id = this.runner.prepareRequest(client, argc);
     if (id === UNKNOWN) {
       stats.recordErrorReply(UNKNOWN_COMMAND);
+      this.#reportReplayError(client, UNKNOWN_COMMAND);
       return UNKNOWN_COMMAND;
     }
     const closedGates = gates.needs[id]! & (client.closedGates | gates.closed);
     const refusal = this.#refusal(client, id, argc, closedGates);
     if (refusal !== undefined) {
       stats.recordRejection(id, refusal);
+      if (refusal === WRONG_ARITY) this.#reportReplayError(client, refusal);
       return refusal;
     }
     if (router.isRouted(id, client)) {
@@ -289,6 +291,13 @@ export class ScriptCalls {
     this.#openDirect(client);
     this.#direct.learn(id);
     return undefined;
+  }
+
+  /** Redis 6 can propagate a whole script, and the call may have succeeded there. */
+  #reportReplayError(client: ClientConnection, error: string): void {
+    if (client.onError === undefined) return;
+    this.parts.stats.totals.replayErrors++;
+    client.onError(error, this.parts.args.text(0).toLowerCase());
   }
 
   #refusal(client: ClientConnection, id: number, argc: number, closedGates: number): string | undefined {

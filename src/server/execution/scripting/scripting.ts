@@ -244,6 +244,7 @@ export class NodeScripting implements Scripting, ScriptHost {
     replies.truncate(client.writtenBytes === writtenBytes ? replyAt : 0);
     const text = formatFailure(code.name, failure);
     if (!failure.isCounted) throw new ReplyError(text);
+    client.onError?.(text, "eval"); // a replayed script has skipped its remaining writes
     reply.error(text);
     this.#countFailure();
   }

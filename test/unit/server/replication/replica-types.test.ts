@@ -142,7 +142,7 @@ test("FAILOVER without a target waits for a confirmed replica", async () => {
 });
 
 /** Applies requests as the master's stream. Returns the reason for which the replica ends the link, if it does. */
-function stopOf(node: Node, ...requests: string[]): string | undefined {
+function stopOf(node: Node, ...requests: (string | string[])[]): string | undefined {
   const stream = new MasterStream({
     ...modulesOf(node),
     clients: node.clients,
@@ -150,7 +150,7 @@ function stopOf(node: Node, ...requests: string[]): string | undefined {
   });
   const event = stream.apply(
     unconnected(),
-    Buffer.concat(requests.map((each) => encodeRequest(each.split(" ")))),
+    Buffer.concat(requests.map((each) => encodeRequest(typeof each === "string" ? each.split(" ") : each))),
   );
   stream.close();
   return event?.type === "unsupported" ? event.reason : undefined;
@@ -165,6 +165,20 @@ test("a failed write stops a replica, unless the replica evicts keys", () => {
   run(node, "CONFIG SET replica-ignore-maxmemory no maxmemory-policy allkeys-random maxmemory 1", "PING");
   expect(stopOf(node, "JSON.ARRAPPEND doc $ 1")).toBeUndefined();
   expect(logOf(node).match(/CRITICAL.*json.arrappend/g)).toHaveLength(3);
+});
+
+test.each([
+  ["redis.call('GRAPH.QUERY', 'g', 'CREATE ()')", "a GRAPH.QUERY that fails here (ERR Unknown"],
+  ["redis.pcall('GRAPH.QUERY', 'g', 'CREATE ()')", "a GRAPH.QUERY that fails here (ERR Unknown"],
+  ["redis.call('INCR', 'a', 'b')", "a INCR that fails here (ERR Wrong number"],
+  ["redis.call('SET', 'k', 'v') redis.call('INCR', 'k')", "a INCR that fails here"],
+  ["redis.pcall('RENAME', 'absent', 'k')", "a RENAME that fails here"],
+  ["redis.call('CONFIG', 'GET', 'dir') redis.call('SET', 'k', 'v')", "a EVAL that fails here"],
+  ["return absent.field", "a EVAL that fails here"],
+  ["return (", "a EVAL that fails here"],
+])("the script %s, which Redis 6 can propagate whole, stops a replica", (script, cause) => {
+  const node = masterAfter("REPLICAOF 127.0.0.1 0");
+  expect(stopOf(node, ["EVAL", script, "0"])).toContain(cause);
 });
 
 test("a write in a form that slotmesh lacks stops a replay that may have other data", () => {
