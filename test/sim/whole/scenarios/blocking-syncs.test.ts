@@ -1,4 +1,9 @@
-// A node that serves clients waits for no fsync on a slow disk. The last test lists the exceptions.
+// A node that serves clients waits for no fsync on a slow disk. The last test demonstrates the exceptions, apart from these:
+//
+// - Commands that save the configuration or users: the reply reports the result, and a failure undoes the change.
+// - A sentinel's file: a vote is on disk before it is on the wire.
+// - A new set of in-sync replicas: a restarted master must know every set that a replica has received.
+// - The mark after a bucket's content was replaced, and the repair of files that were deleted or have failed to sync.
 import { expect } from "bun:test";
 import type { Argument } from "../../../support/resp.ts";
 import type { Simulation } from "../../io/simulation.ts";
@@ -37,7 +42,11 @@ async function underLoad(sim: Simulation, server: Server, work: () => Promise<un
   let [isDone, slowestMs] = [false, 0];
   await reader.must("GET", "other");
   const repeat = async (request: () => Promise<unknown>): Promise<void> => {
-    for (; !isDone; await sim.sleep(2)) await request();
+    for (;;) {
+      await request();
+      if (isDone) return;
+      await sim.sleep(2);
+    }
   };
   const read = async (): Promise<void> => {
     const beganAtMs = sim.nowMs;

@@ -87,7 +87,9 @@ const SETTINGS: readonly (readonly Argument[][])[] = [
 for (const settings of SETTINGS)
   scenario(`a change of ${settings[0]![0]} at any step of a rewrite lets the rewrite succeed`, (sim) =>
     atEachStep(sim, "always", async (server) => {
-      await server.connect().pipeline(settings.map((setting) => ["CONFIG", "SET", ...setting]));
+      await server
+        .connect()
+        .pipeline(settings.map((setting) => Array.of<Argument>("CONFIG", "SET").concat(setting)));
       await sim.sleep(2 * REWRITE_MS);
       expect(await server.info("persistence")).toMatchObject({
         aof_rewrite_in_progress: "0",
