@@ -1,6 +1,6 @@
 // A node that serves clients waits for no fsync on a slow disk. The last test demonstrates the exceptions, apart from these:
 //
-// - Commands that save the configuration or users: the reply reports the result, and a failure undoes the change.
+// - Commands that save the configuration or users: the reply reports whether the file is on disk.
 // - A sentinel's file: a vote is on disk before it is on the wire.
 // - A new set of in-sync replicas: a restarted master must know every set that a replica has received.
 // - The mark after a bucket's content was replaced, and the repair of files that were deleted or have failed to sync.
@@ -196,8 +196,7 @@ const EXCEPTIONS: Readonly<Record<string, readonly (readonly Argument[])[]>> = {
   "the command is synchronous by definition": [["SAVE"], ["CLUSTER", "SAVECONFIG"]],
   "as in Redis, the RDB file is replaced before the reply": [["FLUSHALL"]],
   "the reply reports whether the change is on disk, and nothing may depend on the change before that": [
-    ["CLUSTER", "DELSLOTS", 0],
-    ["CLUSTER", "ADDSLOTS", 0],
+    ["CLUSTER", "SETSLOT", 0, "STABLE"],
   ],
   "the log must be durable before another guarantee applies": [
     ["CONFIG", "SET", "appendfsync", "everysec"],
@@ -230,7 +229,7 @@ scenario(
     for (const [reason, requests] of Object.entries(EXCEPTIONS))
       for (const request of requests)
         await expectBlocking(reason, master!, async () => {
-          await master!.connect().pipeline([["INCR", "b"], request]);
+          await master!.connect().mustAll([["INCR", "b"], request]);
           await sim.sleep(10 * SLOW_MS);
         });
   },

@@ -89,7 +89,7 @@ for (const settings of SETTINGS)
     atEachStep(sim, "always", async (server) => {
       await server
         .connect()
-        .pipeline(settings.map((setting) => Array.of<Argument>("CONFIG", "SET").concat(setting)));
+        .mustAll(settings.map((setting) => Array.of<Argument>("CONFIG", "SET").concat(setting)));
       await sim.sleep(2 * REWRITE_MS);
       expect(await server.info("persistence")).toMatchObject({
         aof_rewrite_in_progress: "0",
