@@ -1,8 +1,10 @@
 // The AOF annotation `#CRC:xxxxxxxx`, which ends each written batch. It has the CRC-32 of all bytes since the previous
 // `#CRC:` line. `#CRC:--------` leaves those bytes unverified. A node writes it before its first command in a file, because
 // a crash or another program may have left commands without a checksum. docs/contributors/aof.md describes the format.
-import { crc32a } from "../io/hash.ts";
 import { bytesOf } from "../resp/byte-text.ts";
+
+/** Returns the CRC-32 of `bytes[from, to)`, which follow bytes whose CRC-32 is `previous`. */
+export type Crc32 = (bytes: Uint8Array, from: number, to: number, previous: number) => number;
 
 const PREFIX = "#CRC:";
 /** As long as a checksum, so that an operator's edit moves no offset. */
@@ -27,8 +29,10 @@ export class ChecksumVerifier {
   batchAt: number | undefined;
   #crc = 0;
 
+  constructor(private readonly crc32: Crc32) {}
+
   add(bytes: Uint8Array, from: number, to: number): void {
-    if (this.batchAt !== undefined) this.#crc = crc32a(bytes, from, to, this.#crc);
+    if (this.batchAt !== undefined) this.#crc = this.crc32(bytes, from, to, this.#crc);
   }
 
   /** Returns true if the line at `at` is complete, and is the checksum of the added bytes. */

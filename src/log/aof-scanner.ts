@@ -3,7 +3,7 @@
 // be cut after its last complete command. A transaction is complete only after its EXEC.
 import { byteText } from "../resp/byte-text.ts";
 import { AckStateReader } from "./aof-ack-state.ts";
-import { CHECKSUM_LINE_BYTES, ChecksumVerifier } from "./aof-checksum.ts";
+import { CHECKSUM_LINE_BYTES, ChecksumVerifier, type Crc32 } from "./aof-checksum.ts";
 import { parsePosition, skipAnnotation, type StreamPosition } from "./aof-position.ts";
 import { UNLOGGED_LINE } from "./aof-stream.ts";
 import { type CommandListener, CommandRuns } from "./command-runs.ts";
@@ -64,7 +64,7 @@ export class AofScanner {
   #isInTransaction = false;
   #annotation = "";
   readonly #runs: CommandRuns;
-  readonly #checksum = new ChecksumVerifier();
+  readonly #checksum: ChecksumVerifier;
   /** The replication position of the file's byte 0, according to the last annotation. */
   #origin: StreamPosition | undefined;
   /** The words for `onRecord` so far. */
@@ -79,7 +79,8 @@ export class AofScanner {
    * @param onCommandBytes receives the input in order, without annotation lines
    * @param from file offset of the first byte
    */
-  constructor(onCommandBytes: CommandListener, from = 0) {
+  constructor(crc32: Crc32, onCommandBytes: CommandListener, from = 0) {
+    this.#checksum = new ChecksumVerifier(crc32);
     this.#runs = new CommandRuns(onCommandBytes);
     this.#at = this.completeOffset = from;
   }

@@ -1,8 +1,7 @@
 // The AOF buffer: records (RESP write commands) that have not been written to the append-only file yet. With
 // `aof-timestamp-enabled`, an annotation such as `#TS:1797841369` precedes the first record of each second.
-import { crc32a } from "../io/hash.ts";
 import { type AckState, ackStateLines } from "./aof-ack-state.ts";
-import { checksumLine, NO_CHECKSUM_LINE } from "./aof-checksum.ts";
+import { checksumLine, type Crc32, NO_CHECKSUM_LINE } from "./aof-checksum.ts";
 import { positionLine, skipAnnotation, type StreamPosition } from "./aof-position.ts";
 import type { LogRecord } from "./mutation-log.ts";
 import { RecordStream } from "./record-stream.ts";
@@ -43,7 +42,10 @@ export class AofStream extends RecordStream {
   #unitStart: number | undefined;
 
   /** @param nowMs returns the time of the command that is being logged, in Unix milliseconds */
-  constructor(private readonly nowMs: () => number) {
+  constructor(
+    private readonly crc32: Crc32,
+    private readonly nowMs: () => number,
+  ) {
     super();
   }
 
@@ -103,7 +105,7 @@ export class AofStream extends RecordStream {
     while (offset < this.end) {
       const { bytes, start, end } = this.blockAt(offset);
       const to = Math.min(end, this.end);
-      crc = crc32a(bytes, offset - start, to - start, crc);
+      crc = this.crc32(bytes, offset - start, to - start, crc);
       offset = to;
     }
     return crc;

@@ -1,5 +1,6 @@
 // Tests the annotations that give a node's position for cluster-write-acks, in a file that a crash cuts anywhere.
 import { expect, test } from "bun:test";
+import { crc32a } from "../../../src/io/hash.ts";
 import { ackStateLines } from "../../../src/log/aof-ack-state.ts";
 import { AofScanner } from "../../../src/log/aof-scanner.ts";
 import { EXEC, MULTI } from "../../../src/log/record-stream.ts";
@@ -13,7 +14,7 @@ const [FIRST, SECOND, THIRD] = [
 ];
 
 function stateOf(bytes: Uint8Array) {
-  const scanner = new AofScanner(() => {});
+  const scanner = new AofScanner(crc32a, () => {});
   scanner.feed(bytes);
   return scanner.ackState.last;
 }

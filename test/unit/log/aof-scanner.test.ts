@@ -3,6 +3,7 @@
 import { describe, expect, test } from "bun:test";
 import { crc32 } from "node:zlib";
 import { FENCE } from "../../../src/bucket/layout.ts";
+import { crc32a } from "../../../src/io/hash.ts";
 import { AofError, AofScanner } from "../../../src/log/aof-scanner.ts";
 import { type Random, seeded } from "../../support/random.ts";
 import { encodeRequest } from "../../support/resp.ts";
@@ -15,7 +16,7 @@ interface Scanned {
 
 function scan(text: string, pieceLength = text.length, from = 0): Scanned {
   const taken: Buffer[] = [];
-  const scanner = new AofScanner((bytes) => taken.push(Buffer.from(bytes)), from);
+  const scanner = new AofScanner(crc32a, (bytes) => taken.push(Buffer.from(bytes)), from);
   const bytes = Buffer.from(text, "latin1");
   for (let at = 0; at < bytes.length; at += pieceLength) scanner.feed(bytes.subarray(at, at + pieceLength));
   return {

@@ -1,5 +1,6 @@
 // Tests AofStream, which buffers the commands to be appended to the AOF.
 import { expect, test } from "bun:test";
+import { crc32a } from "../../../src/io/hash.ts";
 import { AofStream } from "../../../src/log/aof-stream.ts";
 import { withoutChecksums } from "../../support/persistence/aof-text.ts";
 import { encodeRequest } from "../../support/resp.ts";
@@ -16,7 +17,7 @@ function drain(stream: AofStream): string {
 }
 
 test("the stream is empty before begin() and after stop()", () => {
-  const stream = new AofStream(() => 0);
+  const stream = new AofStream(crc32a, () => 0);
   expect([stream.wantsRecords, stream.length]).toEqual([false, 0]);
   stream.begin();
   stream.append(0, 0, SET);
@@ -33,7 +34,7 @@ test("the stream is empty before begin() and after stop()", () => {
 });
 
 test("unwritten bytes stay buffered, and pieces() returns them all even if they span several blocks", () => {
-  const stream = new AofStream(() => 0);
+  const stream = new AofStream(crc32a, () => 0);
   stream.begin();
   const long = encodeRequest(["SET", "k", "x".repeat(100_000)]);
   for (let i = 0; i < 3; i++) stream.append(0, 0, long);
@@ -46,7 +47,7 @@ test("unwritten bytes stay buffered, and pieces() returns them all even if they 
 
 test("a timestamp annotation precedes the first command of each second", () => {
   let nowMs = 5_999;
-  const stream = new AofStream(() => nowMs);
+  const stream = new AofStream(crc32a, () => nowMs);
   stream.hasTimestamps = true;
   stream.begin();
   stream.beginUnit(3);

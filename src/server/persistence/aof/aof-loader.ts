@@ -3,6 +3,7 @@
 import { sizeWithoutZeroTail } from "../../../io/append-file/repair.ts";
 import { steadyMs } from "../../../io/clock.ts";
 import { DiskError, InputFile, truncate } from "../../../io/disk.ts";
+import { crc32a } from "../../../io/hash.ts";
 import type { AckState } from "../../../log/aof-ack-state.ts";
 import type { StreamPosition } from "../../../log/aof-position.ts";
 import { AofError } from "../../../log/aof-scanner.ts";
@@ -126,7 +127,7 @@ class FileReader extends AofReplay {
     const { config, log } = this.parts;
     const location = `${this.path}, at byte ${validBytes}`;
     if (!this.isLast) throw cannotLoad(location, "the truncated file is not the last file", UNEXPECTED_END);
-    if (argumentAt !== undefined && endsWithCommand(this.#readFrom(argumentAt))) {
+    if (argumentAt !== undefined && endsWithCommand(crc32a, this.#readFrom(argumentAt))) {
       const reason = `the length before byte ${argumentAt} exceeds the file, although complete commands follow. Back up the file. Then correct that length, or truncate the file to ${validBytes} bytes if a crash has cut off a value that contains commands`;
       throw cannotLoad(location, reason, BAD_FORMAT);
     }

@@ -2,6 +2,7 @@
 // run like those of a master's stream.
 import { EXPIRED_ALIVE } from "../../../../assembly/abi.ts";
 import { unconnected } from "../../../io/sockets.ts";
+import { crc32a } from "../../../io/hash.ts";
 import type { AckState } from "../../../log/aof-ack-state.ts";
 import type { StreamPosition } from "../../../log/aof-position.ts";
 import { AofError, AofScanner } from "../../../log/aof-scanner.ts";
@@ -152,6 +153,7 @@ export abstract class AofReplay implements DataReader {
   /** @param bytes the tail of the input so far */
   #scan(bytes: Uint8Array): void {
     this.#scanner ??= new AofScanner(
+      crc32a,
       (requests, offsetAt) => this.#run(requests, offsetAt),
       this.#fedBytes - bytes.length,
     );

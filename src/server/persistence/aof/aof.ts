@@ -10,6 +10,7 @@ import { DiskError, problemOf } from "../../../io/disk.ts";
 import { runBlocking } from "../../../io/files/sync-steps.ts";
 import type { Log } from "../../../io/serving/log.ts";
 import { StartError } from "../../../io/serving/start-error.ts";
+import { crc32a } from "../../../io/hash.ts";
 import { type AofManifest, nextBase, partsOf, withBase } from "../../../log/aof-manifest.ts";
 import { type AckState, ackStateLines } from "../../../log/aof-ack-state.ts";
 import type { StreamPosition } from "../../../log/aof-position.ts";
@@ -97,7 +98,7 @@ export class NodeAof implements AppendOnly, NeededFiles {
     const { memory } = parts.snapshotFile.keyspace;
     const isSaving = (): boolean => this.isRewriting || this.rewriter.rdbSaves.isSaving;
     const hasPeers = (): boolean => this.#hasPeers;
-    this.stream = new AofStream(() => memory.nowMs);
+    this.stream = new AofStream(crc32a, () => memory.nowMs);
     this.stream.currentPosition = () => this.currentPosition();
     this.stream.currentAckState = () => this.currentAckState();
     this.stream.onStop = () => this.bucket?.onGap();

@@ -3,6 +3,7 @@ import { Buffer } from "node:buffer";
 import { DATABASE_COUNT } from "../../../../../assembly/abi.ts";
 import { RESET } from "../../../../bucket/layout.ts";
 import { OperatorError } from "../../../../client/errors.ts";
+import { crc32a } from "../../../../io/hash.ts";
 import { AofError, AofScanner } from "../../../../log/aof-scanner.ts";
 import { endsWithCommand } from "../../../../log/aof-tail.ts";
 import { parseControlRecord } from "../../../../migration/control-records.ts";
@@ -134,7 +135,7 @@ export class AofHistory {
     this.end = { file, offset: scanner?.completeOffset ?? readBytes, writes: this.end.writes };
     this.isTorn = this.end.offset < readBytes;
     const argumentAt = scanner?.unfinishedArgumentAt;
-    if (argumentAt !== undefined && endsWithCommand(await readFrom(file, argumentAt)))
+    if (argumentAt !== undefined && endsWithCommand(crc32a, await readFrom(file, argumentAt)))
       throw new AofError("a length exceeds the file, although complete commands follow", argumentAt);
     if (!file.isBase || !BASE_NAME.test(file.path)) return;
     if (this.isTorn) throw damaged(file, this.end.offset, "the file is truncated");
@@ -146,7 +147,7 @@ export class AofHistory {
   }
 
   #createScanner(file: AofFile, from: number): AofScanner {
-    const scanner = new AofScanner(() => {}, from);
+    const scanner = new AofScanner(crc32a, () => {}, from);
     this.end = { file, offset: from, writes: this.#writes };
     scanner.onRecord = (name, argument, nextArgument) => {
       if (name === "#") this.#onAnnotation(argument);

@@ -4,6 +4,7 @@
 import { OperatorError } from "../../../../client/errors.ts";
 import type { NodesConf } from "../../../../cluster/nodes-conf.ts";
 import { defaultShardId } from "../../../../cluster/state.ts";
+import { crc32a } from "../../../../io/hash.ts";
 import type { AckState } from "../../../../log/aof-ack-state.ts";
 import { AofError, AofScanner } from "../../../../log/aof-scanner.ts";
 import { parseAckText } from "../../../../replication/ack-text.ts";
@@ -60,7 +61,7 @@ interface ScanResult {
 async function scan({ files, nodesConf }: OpenAof): Promise<ScanResult> {
   let error: OperatorError | undefined;
   for (const file of files.filter(({ isBase }) => !isBase).toReversed()) {
-    const scanner = new AofScanner(() => {});
+    const scanner = new AofScanner(crc32a, () => {});
     try {
       for await (const chunk of file.chunks()) scanner.feed(chunk);
     } catch (cause) {

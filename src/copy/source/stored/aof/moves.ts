@@ -1,6 +1,7 @@
 // Finds the slot migrations because of which the chosen AOFs lack keys.
 import { slotOf } from "../../../../client/slots.ts";
 import { UNFILLED } from "../../../../cluster/slot-table.ts";
+import { crc32a } from "../../../../io/hash.ts";
 import { AofError, AofScanner } from "../../../../log/aof-scanner.ts";
 import { byteText } from "../../../../resp/byte-text.ts";
 import { ReplyReader } from "../../../../resp/reply-reader.ts";
@@ -61,7 +62,7 @@ async function eachLaterCommand(
 ): Promise<void> {
   if (afterUntil === undefined) return;
   const reader = new ReplyReader();
-  const scanner = new AofScanner((bytes) => {
+  const scanner = new AofScanner(crc32a, (bytes) => {
     reader.feed(bytes);
     for (let words; (words = reader.nextRaw(() => {}) as Uint8Array[] | undefined);)
       if (words.length > 1 && byteText(words[0]!).toUpperCase() === name) visit(words.slice(1));

@@ -7,6 +7,7 @@ import { soon } from "../../../../../src/io/clock.ts";
 import { DiskError } from "../../../../../src/io/disk.ts";
 import type { Outlet } from "../../../../../src/io/output/gathered-output.ts";
 import { writeBatch } from "../../../../../src/io/output/write-batch.ts";
+import { crc32a } from "../../../../../src/io/hash.ts";
 import { MutationLog } from "../../../../../src/log/mutation-log.ts";
 import { AofStream } from "../../../../../src/log/aof-stream.ts";
 import {
@@ -114,7 +115,7 @@ class FakeHost implements AofWriterHost {
   readonly changes = { loggedWrites: 0, isInsideUnit: false };
   readonly closedClients: Outlet[] = [];
   exitReason: string | undefined;
-  readonly stream = new AofStream(() => this.ms);
+  readonly stream = new AofStream(crc32a, () => this.ms);
   readonly writer = new AofWriter(this.stream, this);
   readonly file = new TestFile();
 
