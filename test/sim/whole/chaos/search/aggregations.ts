@@ -17,7 +17,8 @@ export const GROUPING: readonly Argument[] =
   "GROUPBY 1 @group REDUCE TOLIST 1 @__key AS keys REDUCE COUNT 0 AS count".split(" ");
 
 /** A node sends these errors before it reads a cursor, so clients repeat the request. */
-export const CURSOR_REFUSALS = /^-(TRYAGAIN|CLUSTERDOWN|LOADING|BUSY|MASTERDOWN|NOREPLICAS)\b/;
+export const CURSOR_REFUSALS =
+  /^-(TRYAGAIN|CLUSTERDOWN|LOADING|BUSY|MASTERDOWN|NOREPLICAS|MISCONF Errors writing to the AOF file)\b/;
 /** The cursor's node is unreachable, has restarted, or has closed the cursor with its index. */
 export const CURSOR_LOSSES = /^-(ERR the cursor is lost|Cursor not found)/;
 

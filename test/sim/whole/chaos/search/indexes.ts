@@ -16,7 +16,8 @@ export const DOCUMENT_PREFIX = "doc:";
 export const GROUP_COUNT = 3;
 
 /** The errors that the faults can cause, for any search command. */
-export const FAULT_ERRORS = /^-(NOREPLY|TRYAGAIN|CLUSTERDOWN|LOADING|BUSY|UNBLOCKED|MASTERDOWN|NOREPLICAS)\b/;
+export const FAULT_ERRORS =
+  /^-(NOREPLY|TRYAGAIN|CLUSTERDOWN|LOADING|BUSY|UNBLOCKED|MASTERDOWN|NOREPLICAS|MISCONF Errors writing to the AOF file)\b/;
 export const NO_SUCH_INDEX = /no such index|unknown index name/i;
 
 export const documentKey = ({ tag }: TagHistory, id: number): string => `${DOCUMENT_PREFIX}{${tag}}:${id}`;
