@@ -15,6 +15,7 @@ import {
   STATE_DB,
   STATE_RESULT_LENGTH,
   STATE_RESULT_PTR,
+  TYPE_EXTENDED,
   TYPE_NONE,
 } from "../abi";
 import { copyOf, isCopyable } from "./copies";
@@ -26,7 +27,7 @@ import { frequencyOf } from "../table/frequency";
 import { free, sizeOf } from "../heap/heap";
 import { dispose } from "./lazyfree";
 import { externalBytes, reportedEncoding, reportedType } from "../kinds/kind";
-import { prepareKey, settleKey } from "../kinds/extended";
+import { prepareKey, settleKey, signalLinkedKeys } from "../kinds/extended";
 import { DIGITS, storePlain, storeString, stringEncodingOf } from "./stringvalue";
 import { find, foundHash, insert, removeFound, replaceFound, reshapeFound, unlinkFound } from "./slottable";
 import { FieldSchedule } from "./fieldschedule";
@@ -176,6 +177,9 @@ function relocate(from: usize, fromLength: u32, database: u32, to: usize, toLeng
     return REFUSED_OUT_OF_MEMORY;
   }
   assert(find(slot, from, fromLength) == entry);
+  // The removal reads the old record, whose pointers `prepareKey` may have replaced.
+  if (Entry.type(entry) == TYPE_EXTENDED)
+    memory.copy(Entry.value(entry), Entry.value(fresh), Entry.valueLength(entry));
   free(unlinkFound(slot));
   return 1;
 }
@@ -215,6 +219,7 @@ export function placeIn(database: u32, entry: usize): bool {
   if (!done && hasExpiringField) FieldSchedule.remove(entry);
   hasReplaced = done && old != 0;
   if (hasReplaced) replaceFound(slot, entry);
+  if (done && Entry.type(entry) == TYPE_EXTENDED) signalLinkedKeys(entry);
   store<u32>(STATE_DB, selected);
   return done;
 }

@@ -35,7 +35,7 @@ import { spillEvents } from "../env";
 import { Entry } from "../table/entry";
 import { allocBuffer, resizeBuffer } from "../heap/buffers";
 import { free, sizeOf } from "../heap/heap";
-import { Extended } from "../kinds/extended";
+import { Extended, signalLinkedKeys } from "../kinds/extended";
 import { bitOfKey, hasFieldFilter, hasKeyBit, passesKeyFilter } from "./keyfilter";
 
 const INITIAL_CAPACITY: u32 = 4096;
@@ -102,11 +102,12 @@ export abstract class Events {
     if (load<u32>(STATE_GROWTH_WAITERS) != 0) Events.emit(EVENT_READY + TYPE_LIST, key, length);
   }
   /**
-   * Reports that a value is being deleted or overwritten. This matters only for a stream, because clients
-   * blocked on the stream must be woken up.
+   * Reports that a value is being deleted or overwritten. The clients that are blocked on a stream must be woken
+   * up, and the reads of other keys can depend on an extended value.
    */
   @inline static removing(entry: usize): void {
     if (Entry.type(entry) == TYPE_STREAM) emitStreamRemoved(entry);
+    else if (Entry.type(entry) == TYPE_EXTENDED) signalLinkedKeys(entry);
   }
   /** Disables key creation events. Returns the previous mask, to be passed to `restoreWanted`. */
   @inline static suppressCreated(): u32 {

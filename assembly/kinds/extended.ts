@@ -52,6 +52,10 @@ export class ExtendedKind {
   prepareKey: (record: usize, key: usize, length: u32) => bool;
   /** Completes the change of the key, or undoes it. */
   settleKey: (record: usize, isDone: bool) => void;
+  /** False if the record has no `signalLinkedKeys` method, because no read of another key depends on the value. */
+  hasLinkedKeys: bool;
+  /** Calls `Events.signal` for each key whose reads depend on the value. It must not look up a key. */
+  signalLinkedKeys: (record: usize) => void;
   /** True if a client can wait for a key of this kind. Set it after the registration. */
   isAwaited: bool;
   /** See `externalBytes`. */
@@ -122,6 +126,10 @@ export function registerKind<T>(
     kind.prepareKey = (record: usize, key: usize, length: u32): bool =>
       changetype<T>(record).prepareKey(key, length);
     kind.settleKey = (record: usize, isDone: bool): void => changetype<T>(record).settleKey(isDone);
+  }
+  if (isDefined(changetype<T>(0).signalLinkedKeys)) {
+    kind.hasLinkedKeys = true;
+    kind.signalLinkedKeys = (record: usize): void => changetype<T>(record).signalLinkedKeys();
   }
   if (isDefined(changetype<T>(0).prefetch)) {
     kind.isPrefetched = true;
@@ -229,6 +237,12 @@ export function settleKey(entry: usize, isDone: bool): bool {
   const value = Entry.value(entry);
   if (containsKey(entry)) Extended.kind(value).settleKey(Extended.record(value), isDone);
   return isDone;
+}
+
+/** Call when the entry of an extended value enters or leaves the selected database. */
+export function signalLinkedKeys(entry: usize): void {
+  const value = Entry.value(entry);
+  if (Extended.kind(value).hasLinkedKeys) Extended.kind(value).signalLinkedKeys(Extended.record(value));
 }
 
 function containsKey(entry: usize): bool {

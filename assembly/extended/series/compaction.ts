@@ -9,7 +9,7 @@ import { SAMPLE_BYTES, Sample } from "./chunk";
 import { Correction, countInexact } from "./correction";
 import { putSample, removeSamples } from "./edit";
 import { Journal } from "./journal";
-import { destinationOf, removeRule, sourceOf } from "./links";
+import { destinationOf, removeRule, signalLinkedKey, sourceOf } from "./links";
 import { Reader } from "./reader";
 import { Samples } from "./samples";
 import { NO_BUCKET, Rule, Series } from "./series";
@@ -45,6 +45,7 @@ export function applyRules(
       continue;
     }
     if (!Journal.saveOnce(rule, Rule.stateBytes())) return false;
+    signalLinkedKey(rule.key());
     const samples = source.samples;
     if (change == Change.Appended) {
       if (!append(samples, rule, destination, from)) return false;

@@ -3,9 +3,10 @@
 // a migration or a restore can bring the two keys one at a time.
 //
 // A function that returns false has run out of memory (journal.ts).
-import { STATE_DB, STATE_PINS_DATABASES } from "../../abi";
+import { EVENT_MODIFIED, STATE_DB, STATE_PINS_DATABASES } from "../../abi";
 import { slotOf } from "../../base/crc16";
 import { isReplayed } from "../../base/replay";
+import { Events } from "../../keyspace/events";
 import { lookupPeek, lookupWrite } from "../../keyspace/expiry";
 import { noteChange, recordOf } from "../../kinds/extended";
 import { Head, Text } from "./head";
@@ -66,6 +67,11 @@ export function sourceOf(destination: Series, isWrite: bool): Series | null {
   const source = Series.of(entryOf(destination.source!.key(), isWrite));
   if (source == null || isSame(source, destination)) return null;
   return load<usize>(source.cellOfRule(destination.head.key())) == 0 ? null : source;
+}
+
+/** Notifies the clients that cache or watch a linked key. Its value is the same, but LATEST and TS.INFO follow links. */
+export function signalLinkedKey(key: Text): void {
+  Events.signal(EVENT_MODIFIED, key.ptr(), key.length);
 }
 
 /** Removes the rules that have ended. */

@@ -10,7 +10,7 @@ import { Chunk, ROOM_BYTES, SAMPLE_BYTES } from "./chunk";
 import { Cursor, RDB_VERSION, Section, Setting } from "./form";
 import { Head } from "./head";
 import { Journal } from "./journal";
-import { relink } from "./links";
+import { relink, signalLinkedKey } from "./links";
 import { loadField } from "./load";
 import { Reader } from "./reader";
 import { Samples } from "./samples";
@@ -84,6 +84,11 @@ export class SeriesValue extends Series {
     if (head == null) return;
     (isDone ? this.head : head).free();
     if (isDone) this.head = head;
+  }
+
+  signalLinkedKeys(): void {
+    if (this.source != null) signalLinkedKey(this.source!.key());
+    for (let rule = this.rules; rule != null; rule = rule!.next) signalLinkedKey(rule.key());
   }
 
   bytes(sampleCount: u32): f64 {
