@@ -255,7 +255,6 @@ export { tsGet, tsInfo } from "./extended/series/commands/info";
 export { seriesLink, seriesUnlink } from "./extended/series/commands/rules";
 export { seriesConfigure, seriesCreate, seriesSetDefaultPolicy } from "./extended/series/commands/settings";
 export { seriesMatch } from "./extended/series/filter";
-export { seriesInexactCount } from "./extended/series/correction";
 export { seriesBindSlots } from "./extended/series/links";
 export { seriesAggregate, seriesBegin, seriesQuery, seriesStep } from "./extended/series/query";
 export { seriesWriteRows } from "./extended/series/text";

@@ -6,7 +6,7 @@
 import { EVENT_MODIFIED, EVENT_TS_ADD_DEST } from "../../abi";
 import { recordOf } from "../../kinds/extended";
 import { SAMPLE_BYTES, Sample } from "./chunk";
-import { Correction, countInexact } from "./correction";
+import { Correction } from "./correction";
 import { putSample, removeSamples } from "./edit";
 import { Journal } from "./journal";
 import { destinationOf, removeRule, signalLinkedKey, sourceOf } from "./links";
@@ -105,23 +105,17 @@ function canReplaceLast(samples: Samples, rule: Rule): bool {
 
 function correct(samples: Samples, rule: Rule, destination: usize, time: u64, correction: Correction): bool {
   const start = rule.buckets().startOf(time);
+  const next = samples.from(time + 1, true);
+  const isLast = next == null || next.time >= rule.buckets().endOf(time);
   if (start == rule.start) {
-    const isLast = time == samples.last().time;
-    const knowsLast = isLast || time < rule.summary().lastTime;
-    if (!correction.isExact(rule.aggregator, true, knowsLast)) countInexact();
     rule.isComplete = false;
     correction.applyToSummary(rule.summary(), time, isLast);
     return true;
   }
   const series = recordOf<Series>(destination);
-  const known = series.samples.from(start, false);
-  if (known == null || known.time != start) {
-    // Only the remaining samples can fill the bucket, unless it has expired in the destination too.
-    if (start >= series.samples.minTime()) countInexact();
-    return refresh(samples, rule, destination, time, time);
-  }
-  if (!correction.isExact(rule.aggregator, false, false)) countInexact();
-  const value = correction.applyToValue(rule.aggregator, known.value);
+  const known = series.samples.at(start);
+  if (known == null) return refresh(samples, rule, destination, time, time);
+  const value = correction.applyToValue(rule.aggregator, known.value, isLast);
   return putSample(series, start, value) && Journal.notify(EVENT_TS_ADD_DEST, destination);
 }
 

@@ -1,20 +1,10 @@
 // A late or replaced sample in a bucket that has begun to expire. Computing such a bucket again would drop the expired
-// samples from it, so the change is applied to the known result instead. Sums and counts stay exact. An extreme can only
-// widen.
+// samples from it, so the change is applied to the known result instead. Sums and counts stay exact. The other
+// aggregates do only in some cases, and exactness.ts refuses the rest.
+import { isSpread } from "./form";
 import { Aggregator, SCALE, Summary } from "./summary";
 
 const CURRENT: usize = memory.data(offsetof<Correction>(), 8);
-
-let inexactCount: u32 = 0;
-
-/** Engine export. The result changes with each correction that may have left a bucket's value inexact. */
-export function seriesInexactCount(): u32 {
-  return inexactCount;
-}
-
-export function countInexact(): void {
-  inexactCount++;
-}
 
 @unmanaged
 export class Correction {
@@ -32,7 +22,7 @@ export class Correction {
     return correction;
   }
 
-  /** @param isLast true if no sample follows `time` */
+  /** @param isLast true if no number follows `time` in the bucket */
   applyToSummary(summary: Summary, time: u64, isLast: bool): void {
     const value = this.value;
     summary.nans += this.addedNaNs();
@@ -53,7 +43,8 @@ export class Correction {
   }
 
   /** Returns the new value of a closed bucket. It stays as it is if the aggregator needs more than that value. */
-  applyToValue(aggregator: Aggregator, known: f64): f64 {
+  applyToValue(aggregator: Aggregator, known: f64, isLast: bool): f64 {
+    if (aggregator == Aggregator.Last && isLast && !isNaN(this.value)) return this.value;
     if (aggregator == Aggregator.Sum) return known + (numberOf(this.value) - numberOf(this.old));
     if (aggregator == Aggregator.Count) return known + this.addedNumbers();
     if (aggregator == Aggregator.CountNaN) return known + this.addedNaNs();
@@ -62,35 +53,49 @@ export class Correction {
     return aggregator == Aggregator.Max && this.value > known ? this.value : known;
   }
 
-  /** @param knowsLast true if the corrected summary has the bucket's last number */
-  isExact(aggregator: Aggregator, isOpen: bool, knowsLast: bool): bool {
-    if (this.value == this.old) return true;
+  /** @param followsNumber true if a number precedes the sample in its bucket */
+  isExactInSummary(aggregator: Aggregator, summary: Summary, followsNumber: bool): bool {
+    if (aggregator == Aggregator.Avg || isSpread(aggregator)) return true;
+    if (aggregator == Aggregator.Range) return this.keepsMin(summary.min) && this.keepsMax(summary.max);
+    if (aggregator == Aggregator.First && summary.count == 0) return true;
+    return this.isExactInValue(aggregator, summary.valueOf(aggregator, 0, null), followsNumber);
+  }
+
+  isExactInValue(aggregator: Aggregator, known: f64, followsNumber: bool): bool {
+    if (this.value == this.old || isNaN(this.value)) return true;
     switch (aggregator) {
       case Aggregator.Sum:
       case Aggregator.Count:
       case Aggregator.CountNaN:
       case Aggregator.CountAll:
+      case Aggregator.Last:
         return true;
       case Aggregator.Min:
-        return isNaN(this.old) || this.value < this.old;
+        return this.keepsMin(known);
       case Aggregator.Max:
-        return isNaN(this.old) || this.value > this.old;
+        return this.keepsMax(known);
+      case Aggregator.First:
+        return followsNumber;
       case Aggregator.Range:
-        return isOpen && isNaN(this.old);
-      case Aggregator.Last:
-        return knowsLast;
       case Aggregator.Avg:
       case Aggregator.StdP:
       case Aggregator.StdS:
       case Aggregator.VarP:
       case Aggregator.VarS:
-        return isOpen;
-      case Aggregator.First:
       case Aggregator.Twa:
         return false;
       default:
         return unreachable();
     }
+  }
+
+  /** Returns false if the change raises the minimum, whose successor may have expired. */
+  private keepsMin(known: f64): bool {
+    return this.old != known || this.value <= known;
+  }
+
+  private keepsMax(known: f64): bool {
+    return this.old != known || this.value >= known;
   }
 
   private addedNumbers(): f64 {

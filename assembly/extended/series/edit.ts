@@ -44,6 +44,7 @@ export function putSample(series: Series, time: u64, value: f64): bool {
 export function removeSamples(series: Series, from: u64, to: u64): bool {
   if (series.samples.length == 0 || from > to) return true;
   if (!beginEdit(series)) return false;
+  if (from == 0 && to >= series.samples.keptFrom) series.samples.keptFrom = 0;
   // The later chunks go first, so that the indexes of the earlier ones stay valid.
   const first = series.samples.indexOf(from);
   const last = series.samples.indexOf(to);
@@ -107,9 +108,12 @@ function startChunk(series: Series, index: u32, time: u64, value: f64): bool {
 }
 
 function dropExpired(series: Series): bool {
-  const minTime = series.samples.minTime();
-  const index = series.samples.indexOf(minTime);
-  return removeChunks(series, 0, index + u32(series.samples.chunk(index).lastTime < minTime));
+  const samples = series.samples;
+  const minTime = samples.minTime();
+  const index = samples.indexOf(minTime);
+  const count = index + u32(samples.chunk(index).lastTime < minTime);
+  if (count > 0) samples.keptFrom = max(samples.keptFrom, samples.chunk(count - 1).lastTime + 1);
+  return removeChunks(series, 0, count);
 }
 
 function trimChunk(series: Series, index: u32, from: u64, to: u64): bool {

@@ -218,6 +218,8 @@ function finish(series: Series, cursor: Cursor): i32 {
   if (!Field.isEnd()) return RDB_PAYLOAD_DAMAGED;
   free(series.draft);
   series.draft = 0;
+  const samples = series.samples;
+  if (samples.length > 0) samples.keptFrom = min(samples.minTime(), samples.chunk(0).firstTime);
   if (!cursor.keepsLinks) series.dropLinks();
   return 0;
 }

@@ -16,6 +16,8 @@ export class Samples extends Block {
   count: u64;
   /** A sample expires when the last one is more than this much newer. 0 means never. */
   retention: u64;
+  /** The samples before this time may have expired and been freed. The RDB form lacks it (load.ts). */
+  keptFrom: u64;
   first: u32;
   length: u32;
 
@@ -76,6 +78,12 @@ export class Samples extends Block {
         }
     }
     return null;
+  }
+
+  /** Like `from`, for the sample at exactly `time`. */
+  at(time: u64): Sample | null {
+    const sample = this.from(time, false);
+    return sample != null && sample.time == time ? sample : null;
   }
 
   /** Like `from`, for the last sample before `time` that is not NaN. */

@@ -10,7 +10,6 @@ import type { Cluster } from "../cluster/cluster.ts";
 import type { ClusterLayer } from "../cluster/layer.ts";
 import { Peers } from "../catalogs/peers.ts";
 import { SlotReport } from "../catalogs/slot-report.ts";
-import { InexactBuckets } from "./inexact-buckets.ts";
 import { Jobs } from "./jobs.ts";
 import { SERIES_PROTOCOL } from "./messages.ts";
 import { type ClusterSeries, NodeSeries } from "./series.ts";
@@ -33,7 +32,7 @@ export interface SeriesLayer {
 }
 
 export function createSeries(lower: LowerLayers): SeriesLayer {
-  const { commands, config, links, log, memory } = lower.base;
+  const { commands, config, links, memory } = lower.base;
   const { cluster } = lower.cluster;
   const { blockedClients } = lower.pubsub;
   const { users } = lower.connections;
@@ -41,7 +40,6 @@ export function createSeries(lower: LowerLayers): SeriesLayer {
   // The store allocates 4 KB. Its first user may be the router, which cannot handle a failed allocation.
   const store = new SeriesStore(memory);
   const jobs = new Jobs(store);
-  const inexactBuckets = new InexactBuckets(memory, log);
   const clustered = cluster && createClusterSeries(lower, cluster, jobs);
   const series = new NodeSeries({ blockedClients, clustered, commands, config, jobs, store, users });
 
@@ -51,10 +49,7 @@ export function createSeries(lower: LowerLayers): SeriesLayer {
   links.connect(lower.execution.router, "linkedKeys", series);
   return {
     series,
-    tick: () => {
-      inexactBuckets.tick();
-      clustered?.peers.sweep(false);
-    },
+    tick: () => clustered?.peers.sweep(false),
     stop: () => {
       jobs.stop();
       clustered?.peers.stop();

@@ -12,7 +12,6 @@ import {
   startStandalone,
   untilCaughtUp,
   untilInfo,
-  untilLogged,
 } from "../whole/steps.ts";
 
 type Caller = Pick<Server, "call">;
@@ -227,54 +226,27 @@ scenario("TS.NRANGE with LATEST needs no memory for each repetition of a key", a
   expect(flatText(reply)).toBe(flatText([9000, keys.map(() => 1)]));
 });
 
-scenario("a node warns when a rule cannot apply a late sample exactly", async (sim) => {
-  const warning = "A compaction rule's result may be inexact";
-  const [exact, inexact] = [await startStandalone(sim, 1), await startStandalone(sim, 2)];
-  const warned = untilLogged(sim, inexact, warning);
-  for (const [server, aggregator, result] of [
-    [exact, "sum", "9"],
-    [inexact, "avg", "1"],
-  ] as const)
-    await check(server, [
-      ["TS.CREATE k RETENTION 50", "OK"],
-      ["TS.CREATE d", "OK"],
-      [`TS.CREATERULE k d AGGREGATION ${aggregator} 1000`, "OK"],
-      ["TS.MADD k 0 1 k 990 1 k 1000 1 k 995 7", "0, 990, 1000, 995"],
-      ["TS.RANGE d - +", `0, ${result}`],
-    ]);
-  await warned;
-  await check(inexact, [["TS.ADD k 996 7", "996"]]);
-  await sim.sleep(5000);
-  expect(sim.lines.filter((line) => line.includes(warning))).toHaveLength(1);
+scenario("a late sample is refused only if a rule would need expired samples for it", async (sim) => {
+  await check(await startStandalone(sim, 1), [
+    ["TS.CREATE k RETENTION 50", "OK"],
+    ["TS.CREATE last", "OK"],
+    ["TS.CREATERULE k last AGGREGATION last 1000", "OK"],
+    ["TS.MADD k 0 100 k 990 2 k 980 7", "0, 990, 980"],
+    ["TS.GET last LATEST", "0, 2"],
+    // The bucket has expired in the destination too.
+    ["TS.CREATE long RETENTION 1500", "OK"],
+    ["TS.CREATE short RETENTION 10", "OK"],
+    ["TS.CREATERULE long short AGGREGATION sum 1000", "OK"],
+    ["TS.MADD long 900 1 long 1100 1 long 2100 1 long 950 7", "900, 1100, 2100, 950"],
+    ["TS.RANGE short - +", "1000, 1"],
+    // The bucket is older than the rule.
+    ["TS.CREATE sum", "OK"],
+    ["TS.CREATERULE k sum AGGREGATION sum 1000", "OK"],
+    ["TS.ADD k 1000 1", "1000"],
+    [
+      "TS.ADD k 995 7",
+      "-ERR TSDB: a compaction rule cannot apply this change, because samples that its bucket needs have expired: give the series a longer retention for its future buckets",
+    ],
+    ["TS.RANGE sum - +", ""],
+  ]);
 });
-
-scenario(
-  "a node warns when a late sample fills a missing bucket, but not when the result is exact",
-  async (sim) => {
-    const warning = "A compaction rule's result may be inexact";
-    const server = await startStandalone(sim, 1);
-    await check(server, [
-      ["TS.CREATE k RETENTION 50", "OK"],
-      ["TS.CREATE last", "OK"],
-      ["TS.CREATERULE k last AGGREGATION last 1000", "OK"],
-      ["TS.MADD k 0 100 k 990 2 k 980 7", "0, 990, 980"],
-      ["TS.GET last LATEST", "0, 2"],
-      ["TS.CREATE long RETENTION 1500", "OK"],
-      ["TS.CREATE short RETENTION 10", "OK"],
-      ["TS.CREATERULE long short AGGREGATION sum 1000", "OK"],
-      ["TS.MADD long 900 1 long 1100 1 long 2100 1 long 950 7", "900, 1100, 2100, 950"],
-      ["TS.RANGE short - +", "1000, 1"],
-    ]);
-    await sim.sleep(5000);
-    expect(sim.lines.filter((line) => line.includes(warning))).toEqual([]);
-    const warned = untilLogged(sim, server, warning);
-    await check(server, [
-      ["TS.DELETERULE k last", "OK"],
-      ["TS.CREATE sum", "OK"],
-      ["TS.CREATERULE k sum AGGREGATION sum 1000", "OK"],
-      ["TS.MADD k 1000 1 k 995 7", "1000, 995"],
-      ["TS.RANGE sum - +", "0, 16"],
-    ]);
-    await warned;
-  },
-);

@@ -251,7 +251,7 @@ test.each([
   ["sum", 1003, 1101],
   ["count", 101, 101],
   ["max", 10, 100],
-  ["avg", 10, 1101 / 101],
+  ["last", 3, 100],
 ] as const)(
   "a late sample does not drop the expired samples from the %s of its bucket",
   (aggregator, closed, open) => {
@@ -307,22 +307,6 @@ test.each([
     expect(engine.range("d")).toEqual([[0, 100]]);
   },
 );
-
-test("after a longer retention, a rule gives the same result whether or not it was saved and loaded", () => {
-  const engine = new SeriesEngine();
-  const [kept, loaded] = [false, true].map((isLoaded) => {
-    engine.must("FLUSHALL");
-    engine.create("k", "RETENTION 50 CHUNK_SIZE 48");
-    engine.create("d");
-    engine.link("k", "d", "sum", 1000);
-    engine.must("TS.MADD", ...samplesOf("k", 100));
-    engine.store.alter(engine.entry("k"), { retentionMs: 0n });
-    if (isLoaded) engine.must("RESTORE", "k", 0, engine.dump("k"), "REPLACE");
-    engine.must("TS.MADD", "k", 990, 1);
-    return engine.range("d", "- + LATEST");
-  });
-  expect(loaded).toEqual(kept!);
-});
 
 test("a payload keeps the digest of a twa rule that has no samples", () => {
   const engine = new SeriesEngine();

@@ -24,6 +24,7 @@ import { MAX_LINE_BYTES, Reply, replyArray, replyError, replyInteger } from "../
 import { Change, applyRules } from "../compaction";
 import { Correction } from "../correction";
 import { putSample, removeSamples } from "../edit";
+import { canPutExactly, canRemoveExactly, canReopenExactly, canRestartExactly } from "../exactness";
 import { Journal } from "../journal";
 import { destinationOf, hasCrossSlotRule, sourceOf } from "../links";
 import { NO_BUCKET, Policy, Series } from "../series";
@@ -38,7 +39,15 @@ import {
   policyAt,
   timeAt,
 } from "./arguments";
-import { CROSS_SLOT_RULE, DUPLICATE, EXPIRED_BUCKET, EXPIRED_TIME, NOT_A_SERIES, refuseKey } from "./errors";
+import {
+  CROSS_SLOT_RULE,
+  DUPLICATE,
+  EXPIRED_BUCKET,
+  EXPIRED_TIME,
+  INEXACT_BUCKET,
+  NOT_A_SERIES,
+  refuseKey,
+} from "./errors";
 import { defaultPolicy } from "./settings";
 
 const MAX_ERROR_BYTES: u32 = 256;
@@ -53,6 +62,7 @@ const enum Outcome {
   Expired,
   Duplicate,
   CrossSlot,
+  Inexact,
 }
 
 /** TS.ADD key timestamp value [ON_DUPLICATE policy] [option ...] */
@@ -166,6 +176,7 @@ function add(entry: usize, given: Policy, event: u32): Outcome {
   const last = series.samples.lastOrNull();
   if (hasCrossSlotRule(series)) return Outcome.CrossSlot;
   if (time < series.samples.minTime()) return Outcome.Expired;
+  if (last == null && !isReplayed() && !canRestartExactly(series, time)) return Outcome.Inexact;
   let value = PARSED.value;
   let change = Change.Appended;
   let correction: Correction | null = null;
@@ -181,6 +192,7 @@ function add(entry: usize, given: Policy, event: u32): Outcome {
       value = merged(policy, old.value, value);
     }
     correction = Correction.of(old.time != time, old.value, value);
+    if (!isReplayed() && !canPutExactly(series, time, correction)) return Outcome.Inexact;
     change = time == last.time ? Change.LastReplaced : Change.Other;
     from = time;
   }
@@ -207,11 +219,9 @@ function merged(policy: Policy, old: f64, value: f64): f64 {
 }
 
 function errorOf(outcome: Outcome): string {
-  return outcome == Outcome.Expired
-    ? EXPIRED_TIME
-    : outcome == Outcome.Duplicate
-      ? DUPLICATE
-      : CROSS_SLOT_RULE;
+  if (outcome == Outcome.Expired) return EXPIRED_TIME;
+  if (outcome == Outcome.Inexact) return INEXACT_BUCKET;
+  return outcome == Outcome.Duplicate ? DUPLICATE : CROSS_SLOT_RULE;
 }
 
 /** TS.DEL key fromTimestamp toTimestamp */
@@ -224,15 +234,14 @@ export function tsDel(): i32 {
   const series = Series.of(entry);
   if (series == null) return refuseKey(entry);
   if (hasCrossSlotRule(series)) return refuse(CROSS_SLOT_RULE);
-  if (!isReplayed() && touchesExpiredBucket(series, from, series.samples.minTime()))
-    return refuse(EXPIRED_BUCKET);
+  if (!isReplayed() && touchesExpiredBucket(series, from)) return refuse(EXPIRED_BUCKET);
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const count = series.samples.count;
   const end = count == 0 ? to : min(to, series.samples.last().time);
-  const minTime = series.samples.minTime();
+  const isExact = count == 0 || canRemoveExactly(series, from, to);
   let isDone = removeSamples(series, from, end);
   const removed = count - series.samples.count;
-  if (isDone && removed > 0 && !isReplayed() && reopensExpiredBucket(series, minTime)) {
+  if (isDone && removed > 0 && !isReplayed() && !(isExact && canReopenExactly(series))) {
     Journal.end(false);
     return refuse(EXPIRED_BUCKET);
   }
@@ -246,22 +255,11 @@ export function tsDel(): i32 {
 }
 
 /** A bucket that has lost samples to the retention cannot be computed again. */
-function touchesExpiredBucket(series: Series, from: u64, minTime: u64): bool {
+function touchesExpiredBucket(series: Series, from: u64): bool {
+  const minTime = series.samples.minTime();
   for (let rule = series.rules; rule != null; rule = rule!.next)
     if (rule.buckets().startOf(from) < minTime && destinationOf(series, rule, true) != 0) return true;
   return false;
-}
-
-/**
- * Call after a deletion, which opens the bucket of the last remaining sample. Samples that had expired count again if
- * they are still stored and within the retention of that sample.
- * @param minTime the oldest time that had not expired before the deletion
- */
-function reopensExpiredBucket(series: Series, minTime: u64): bool {
-  const samples = series.samples;
-  if (samples.length == 0) return false;
-  const intactFrom = min(minTime, max(samples.minTime(), samples.chunk(0).firstTime));
-  return touchesExpiredBucket(series, samples.last().time, intactFrom);
 }
 
 /** Starts the propagated form of the request, which has `count` arguments. Returns false if out of memory. */
