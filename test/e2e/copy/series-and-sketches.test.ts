@@ -164,6 +164,16 @@ test.each([...METHODS])(
   },
 );
 
+test("an import copies sketches by value, because a repeated command can have another result", async () => {
+  const following = new Following(source, cluster, { method: "psync" });
+  await following.copied();
+  // These writes stand for what differs between two servers: random decay, and the compression by a read.
+  await run(cluster, ["TOPK.INCRBY top e 30", "TDIGEST.ADD digest 7"]);
+  await run(source, ["TOPK.ADD top a", "TDIGEST.ADD digest 8"]);
+  await following.finish();
+  await expectCopied();
+});
+
 test("an import follows a merge across slots, which compresses its source", async () => {
   const following = new Following(source, cluster, { method: "psync" });
   await following.copied();

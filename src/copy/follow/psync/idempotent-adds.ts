@@ -16,6 +16,13 @@ function optionLength(args: Args, at: number): number {
   return ["NOMKSTREAM", "KEEPREF", "DELREF", "ACKED"].some((word) => args.is(at, word)) ? 1 : 0;
 }
 
+/** Returns true if an XADD or XTRIM has the option ACKED or DELREF. */
+export function hasTrimPolicy(args: Args): boolean {
+  for (let at = 2; at < args.count && optionLength(args, at) > 0; at += optionLength(args, at))
+    if (args.is(at, "ACKED") || args.is(at, "DELREF")) return true;
+  return false;
+}
+
 /** Returns the encoded requests that replace the XADD, or undefined if it has neither IDMP nor IDMPAUTO. */
 export function splitIdempotentAdd(args: Args, support: ProducerSupport): Uint8Array[] | undefined {
   let [optionAt, idAt] = [0, 2];

@@ -18,7 +18,7 @@ import type { TargetWriter } from "../../target/writer.ts";
 import type { Change, KeyName, Replay, Unit } from "./changes.ts";
 import { expiriesOf } from "./expiry-times.ts";
 import { omitsGroupCounters } from "./group-counters.ts";
-import { type ProducerSupport, splitIdempotentAdd } from "./idempotent-adds.ts";
+import { hasTrimPolicy, type ProducerSupport, splitIdempotentAdd } from "./idempotent-adds.ts";
 import type { StreamCommand } from "./stream-parser.ts";
 import { isRediSearchCommand } from "../../../rdb/indexes/redisearch-commands.ts";
 import { databaseOfChange, parseIndexChange } from "../../../rdb/indexes/stored-index.ts";
@@ -132,7 +132,7 @@ export class Translator {
     const canReplay =
       expiries !== undefined &&
       !this.#needsShift(database, keys[0]!, expiries) &&
-      isRepeatable(row) &&
+      isRepeatable(row, args, this.shard) &&
       !(effect === "transfer" && this.#hasClaims) &&
       // RENAME and COPY keep an expiry time, which is wrong for a key whose masters have other clocks.
       keys.every((key) => this.shift.of(database, key) === this.shift.of(database, keys[0]!)) &&
@@ -279,8 +279,17 @@ const indexesFrom = (args: Args, from: number): number[] =>
 
 const isCondition = (args: Args, at: number): boolean => args.is(at, "NX") || args.is(at, "XX");
 
-/** SORT reads keys that it does not name. The target may not know the RDB version of a RESTORE payload. */
-const isRepeatable = ({ fullName }: Row): boolean => fullName !== "sort" && !fullName.startsWith("restore");
+/** Returns false if the command may have another result on the target, even with equal inputs. */
+function isRepeatable({ fullName, group }: Row, args: Args, { product }: CopiedShard): boolean {
+  // SORT reads keys that it does not name. The target may not know the RDB version of a RESTORE payload.
+  if (fullName === "sort" || fullName.startsWith("restore")) return false;
+  // The decay of a top-k sketch is random. In Redis, a read compresses a t-digest, and is not in the stream.
+  if (group === "topk" || group === "tdigest") return false;
+  // Redis propagates an approximate trim with a bound that ignores these options.
+  if (fullName === "xadd" || fullName === "xtrim") return product === "slotmesh" || !hasTrimPolicy(args);
+  // Valkey has another meaning for a negative LIMIT offset.
+  return fullName !== "zrangestore" || product !== "Valkey";
+}
 
 /** Returns the database to which MOVE or COPY writes, if the command names one. */
 function otherDatabaseOf({ fullName }: Row, args: Args): number | undefined {

@@ -48,6 +48,14 @@ function textOf(change: Change): string {
 const translate = (translator: Translator, ...lines: string[]): string[] =>
   changesOf(translator, ...lines).map(textOf);
 
+test.each([
+  ["Valkey", "ZRANGESTORE {a}1 {a}2 0 9 BYSCORE LIMIT -1 5", "recopy"],
+  ["Redis", "ZRANGESTORE {a}1 {a}2 0 9 BYSCORE LIMIT -1 5", "replay"],
+  ["slotmesh", "XTRIM a MINID = 5-0 ACKED", "replay"],
+] as const)("from %s, %s leads to a %s", (product, line, type) => {
+  expect(changesOf(translatorOf({ ...SINGLE, product }), line)).toMatchObject([{ type }]);
+});
+
 describe("StreamParser", () => {
   test.each([1, 70_000, Infinity])("returns the same commands and offsets for chunks of %d bytes", (size) => {
     const lines = ["PING", `SET k ${"v".repeat(100_000)}`, `SADD s ${"m ".repeat(3000)}end`, "DEL k"];
@@ -91,6 +99,13 @@ describe("Translator", () => {
     ["MOVE a 2", ["recopy 0:a 2:a"]],
     ["COPY a b DB 2", ["recopy 0:b 2:b"]],
     ["RESTORE a 0 payload", ["recopy 0:a"]],
+    ["TOPK.ADD a item", ["recopy 0:a"]],
+    ["TOPK.INCRBY a item 5", ["recopy 0:a"]],
+    ["TDIGEST.ADD a 1", ["recopy 0:a"]],
+    ["TDIGEST.MERGE {a}1 1 {a}2", ["recopy 0:{a}1 0:{a}2"]],
+    ["XTRIM a MINID = 5-0 ACKED", ["recopy 0:a"]],
+    ["XADD a DELREF MAXLEN = 5 9-0 f v", ["recopy 0:a"]],
+    ["XADD a MAXLEN = 5 9-0 state ACKED", ["0: XADD a MAXLEN = 5 9-0 state ACKED"]],
     ["EXPIRE a 5", ["recopy 0:a"]],
     ["SET a 1 EX 5", ["recopy 0:a"]],
     ["FUNCTION DELETE name", ["libraries"]],
