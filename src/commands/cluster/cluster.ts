@@ -4,6 +4,7 @@
 import { UNFILLED } from "../../cluster/slot-table.ts";
 import { isRefusal, parseRequest } from "../../cluster/requests/request.ts";
 import type { Args } from "../../engine/args.ts";
+import { VECTOR_SET_TYPE } from "../../rdb/module-types.ts";
 import { NOT_IN_STREAM, ReplyError } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import { textsFrom } from "../arguments.ts";
@@ -13,6 +14,12 @@ import { type CompatVersion, errorText } from "../../resp/compatibility.ts";
 
 /** Matches a host name. It must contain a letter: anything else is treated as an IP address. */
 const HOST_NAME = /^(?=.*[a-z])[a-z0-9._-]{1,255}$/i;
+
+const VECTOR_UPDATES_LOST = new ReplyError(
+  "ERR This replica may lack updates of vector sets, because Redis does not replicate a VADD of an existing element. " +
+    "Copy the data with 'slotmesh import --follow --method scan'. If no client sends such updates, pause the master's " +
+    "writes with CLIENT PAUSE, and use CLUSTER FAILOVER FORCE",
+);
 
 /** Handles any CLUSTER subcommand that changes cluster state. */
 export function changeCluster(ctx: Context, args: Args, reply: Reply): void {
@@ -55,9 +62,16 @@ export function setSlot(ctx: Context, args: Args, reply: Reply): void {
  * always names a Valkey replica, so a slotmesh replica ignores the request.
  */
 export function failover(ctx: Context, args: Args, reply: Reply): void {
+  if (args.count === 2 && mayLackVectorUpdates(ctx)) throw VECTOR_UPDATES_LOST;
   if (ctx.client.kind !== "master") return changeCluster(ctx, args, reply);
   if (!args.is(3, "REPLICAID")) throw NOT_IN_STREAM;
   reply.ok();
+}
+
+function mayLackVectorUpdates(ctx: Context): boolean {
+  const { state } = clusterOf(ctx);
+  const isReplicaOfRedis = state.masterOf(state.myself)?.dialect === "redis";
+  return isReplicaOfRedis && ctx.rdb.kindCounts(VECTOR_SET_TYPE.name).existing > 0;
 }
 
 /** CLUSTER RECOVER. `FILL` changes only the connection, and only while the node has unfilled slots. */

@@ -5,6 +5,7 @@ import { copyFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileScope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
+import { info, PROMPT_REPLICATION, untilReplicating } from "../../support/cluster.ts";
 import { eventually } from "../../support/eventually.ts";
 import { hasPeer, startPeer } from "../../support/peers.ts";
 import { type Random, seeded } from "../../support/random.ts";
@@ -157,5 +158,30 @@ test.skipIf(!hasPeer("redis") || subjectIsRedis())(
     }
     await eventually(() => ofRedis.child.output.includes(WARNING));
     expect(ofSlotmesh.child.output).not.toContain(WARNING);
+  },
+);
+
+test.skipIf(!hasPeer("redis") || subjectIsRedis())(
+  "a replica of Redis refuses a planned failover while it has vector sets",
+  async () => {
+    const config = ["cluster-enabled yes", ...PROMPT_REPLICATION];
+    const theirs = await startPeer(scope, "redis", { "cluster-ping-interval": 100 }, { config });
+    const ours = await startSlotmesh(scope, { "compat-version": 8 }, { config });
+    const [master, replica] = [await theirs.connect(), await ours.connect()];
+    await master.ok("CLUSTER", "ADDSLOTSRANGE", 0, 16_383);
+    await replica.ok("CLUSTER", "MEET", "127.0.0.1", theirs.port);
+    const masterId = await master.text("CLUSTER", "MYID");
+    await eventually(async () => (await replica.ask("CLUSTER", "REPLICATE", masterId)) === "OK");
+    await untilReplicating([ours.port]);
+    await eventually(async () => (await master.ask("VADD", "k", "VALUES", 2, 1, 0, "a")) === 1);
+    await master.must("VADD", "k", "VALUES", 2, 0, 1, "a");
+    await untilCaughtUp(master, replica);
+    await replica.ok("READONLY");
+    expect(await replica.must("VEMB", "k", "a")).not.toEqual(await master.must("VEMB", "k", "a"));
+    expect(await replica.ask("CLUSTER", "FAILOVER")).toContain("Redis does not replicate a VADD");
+
+    await master.must("DEL", "k");
+    await eventually(async () => (await replica.ask("CLUSTER", "FAILOVER")) === "OK");
+    await eventually(async () => (await info(ours.port, "replication"))["role"] === "master");
   },
 );
