@@ -40,6 +40,7 @@ const INDIVIDUAL = [
   /port$|file$|filename$|dir$|dirname$|cpulist$|announce|^(bind|unixsocket|rdma-|syslog-|io-threads)/,
   /^(availability-zone|cluster-host-state|cluster-solo|cluster-replica-no-failover|replicaof|replica-priority)$/,
   /^(maxmemory|memory-ceiling|maxclients|daemonize|supervised|proc-title-template)$/,
+  /^(maxmemory-clients|lua-load-limit|lua-write-limit|cluster-link-sendbuf-limit)$/,
 ];
 
 const isCompared = (name: string): boolean =>

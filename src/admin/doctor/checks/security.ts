@@ -22,6 +22,10 @@ const listensBeyondLoopback = ({ settings, host }: NodeFacts): boolean =>
 const requiresCertificate = ({ settings }: NodeFacts): boolean =>
   settings?.get("port") === "0" && settings.get("tls-auth-clients") === "yes";
 
+/** True if a client on another machine must log in, or is refused by protected mode. */
+const refusesAnonymousRemotes = ({ openUsers, settings }: NodeFacts): boolean =>
+  openUsers !== undefined && (!openUsers.includes("default") || settings?.get("protected-mode") === "yes");
+
 export function* checkSecurity(survey: DoctorSurvey): Iterable<Draft> {
   yield* checkCertificates(survey.nodes);
   yield* checkNames(survey.nodes);
@@ -106,10 +110,7 @@ function* checkPeers(nodes: readonly NodeFacts[]): Iterable<Draft> {
       listensBeyondLoopback(node) &&
       node.settings!.get("tls-cluster") !== "yes" &&
       !node.settings!.get("cluster-bus-secret") &&
-      !(
-        node.settings!.get("cluster-bus-port-protected-mode") === "yes" &&
-        node.openUsers?.includes("default") === false
-      ),
+      !(node.settings!.get("cluster-bus-port-protected-mode") === "yes" && refusesAnonymousRemotes(node)),
   );
   const canSign = nodes.every(({ settings }) => settings?.has("cluster-bus-secret") ?? true);
   yield {

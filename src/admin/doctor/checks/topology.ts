@@ -40,7 +40,7 @@ function* checkReachability(nodes: readonly NodeFacts[]): Iterable<Draft> {
       severity: hasSlots ? "serious" : "warning",
       message: `${what} cannot be queried: ${reasons}.`,
       remedy: hasSlots
-        ? "Wait for a replica to take over, then start the node. Without cluster-write-acks, a master that returns earlier with older data can overwrite its replicas."
+        ? masterRemedy(nodes)
         : "Start the node. If it is gone for good, remove it with: slotmesh drain HOST:PORT",
       nodes: group,
     };
@@ -55,6 +55,16 @@ function* checkReachability(nodes: readonly NodeFacts[]): Iterable<Draft> {
       "Unless the node has just returned, check its bus port, passwords, cluster-bus-secret and certificate. Redis and Valkey cannot prove a password: see cluster-bus-port-protected-mode.",
     nodes: suspected,
   };
+}
+
+/** The settings of the nodes that answer stand in for those of a master that is down. */
+function masterRemedy(nodes: readonly NodeFacts[]): string {
+  const answering = nodes.filter(({ failure }) => failure === undefined);
+  const isDurable = ({ info, settings }: NodeFacts): boolean =>
+    info?.get("aof_enabled") === "1" && settings?.get("appendfsync") === "always";
+  return answering.every(isDurable)
+    ? "Start the node with its data. With appendfsync always, its files have every acknowledged write. If they are lost, first wait for a replica to take over."
+    : "Wait for a replica to take over, then start the node. Without cluster-write-acks, a master that returns earlier with older data can overwrite its replicas.";
 }
 
 function* checkSlots({ nodes, redisCli }: DoctorSurvey): Iterable<Draft> {

@@ -84,6 +84,7 @@ function cluster(layout: string, changes: Changes = {}): DoctorSurvey {
   return { isCluster: true, nodes, isAnonymous: false, redisCli: "redis-cli" };
 }
 
+const GUARDED_BUS = { "cluster-bus-secret": "", "cluster-bus-port-protected-mode": "yes" };
 const PINNED_INDEX = { search_number_of_indexes: 1, search_number_of_indexes_outside_db0: 1 };
 const safe = (changes: Changes): DoctorSurvey => cluster(SAFE, changes);
 const info = (name: string, values: Values): DoctorSurvey => safe({ [name]: { info: values } });
@@ -415,6 +416,8 @@ const CASES: Record<FindingId, readonly Case[]> = {
     ["no secret", setting("a:1", { "cluster-bus-secret": "" }), "warning", "a:1"],
     ["TLS", setting("all", { "cluster-bus-secret": "", "tls-cluster": "yes" })],
     ["loopback", setting("all", { "cluster-bus-secret": "", bind: "127.0.0.11" })],
+    ["protected mode", open("default", { ...GUARDED_BUS, "protected-mode": "yes" })],
+    ["no protected mode", open("default", { ...GUARDED_BUS, "protected-mode": "no" }), "warning", "a:1"],
   ],
   "no-masterauth": [
     ["a master", setting("a:1", { masterauth: "" }), "warning", "a:1"],
@@ -465,6 +468,7 @@ const CASES: Record<FindingId, readonly Case[]> = {
         ...["availability-zone", "cluster-host-state", "replicaof", "maxmemory", "memory-ceiling"].map(
           (name) => [name],
         ),
+        ...["maxmemory-clients", "lua-write-limit"].map((name) => [name]),
         ["requirepass"],
       ] as [string, Severity?][]
     ).map(([name, severity]): Case => {
@@ -532,6 +536,14 @@ test("remedies name only commands and flags that exist", () => {
   expect(commands.length).toBeGreaterThan(50);
   for (const [, name, flag] of commands)
     expect(COMMANDS).toHaveProperty(flag === undefined ? [name!] : [name!, "flags", flag]);
+});
+
+test.each([
+  ["always", "Start the node with its data."],
+  ["everysec", "Wait for a replica to take over"],
+])("with appendfsync %s, the remedy for a master that is down begins: %s", (appendfsync, remedy) => {
+  const { findings } = diagnose(safe({ all: { settings: { appendfsync } }, "a:1": DOWN }));
+  expect(findings.find(({ id }) => id === "node-unreachable")?.remedy).toContain(remedy);
 });
 
 test("a safe cluster has no finding, and only a serious finding clears ok", () => {
