@@ -116,6 +116,7 @@ function correct(samples: Samples, rule: Rule, destination: usize, time: u64, co
   const known = series.samples.at(start);
   if (known == null) return refresh(samples, rule, destination, time, time);
   const value = correction.applyToValue(rule.aggregator, known.value, isLast);
+  if (rule.aggregator == Aggregator.CountNaN && value == 0) return erase(destination, start, start);
   return putSample(series, start, value) && Journal.notify(EVENT_TS_ADD_DEST, destination);
 }
 

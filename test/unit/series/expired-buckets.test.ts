@@ -136,3 +136,9 @@ test("a late sample is refused if its twa neighbor starts before the retention",
   engine.must("TS.MADD", "k", 990, 4, "k", 1020, 7);
   expectRefused("TS.MADD", "k", 1010, 7);
 });
+
+test("a bucket whose only NaN is replaced has no countnan result", () => {
+  fill("countnan", 980);
+  engine.must("TS.MADD", "k", 990, "NaN", "k", 1000, 1, "k", 990, 1);
+  expect(engine.range("d")).toEqual([]);
+});
