@@ -18,6 +18,8 @@ export class AofStream extends RecordStream {
   readonly audience = "file";
   /** True if `aof-timestamp-enabled` is set. */
   hasTimestamps = false;
+  /** True if a write may treat an expired key as missing, and log no deletion. A replay would find that key. */
+  hidesExpiredKeys = false;
   /** Called after each record is appended. */
   onAppend: () => void = () => {};
   /** Called after `stop`, which closes all readers. */
@@ -179,6 +181,7 @@ export class AofStream extends RecordStream {
   #beforeRecord(): void {
     this.#stamp();
     if (this.#batchStart === undefined && this.#file !== undefined) this.#appendChecksum(this.#file);
+    if (this.hidesExpiredKeys) this.onUnloggedWrite();
   }
 
   #stamp(): void {

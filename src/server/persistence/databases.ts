@@ -120,11 +120,12 @@ export class NodeDatabases implements Databases {
   }
 
   reload({ flushFirst, overwriteKeys }: ReloadRequest): boolean {
-    const { log, persistence } = this.parts;
+    const { aof, log, persistence } = this.parts;
     if (!persistence.validateFile(!flushFirst && !overwriteKeys)) return false;
     if (flushFirst) this.discard(true);
+    else aof.interrupt(); // the added keys have no log records
     persistence.reload(overwriteKeys);
-    if (flushFirst) this.finishLoad();
+    this.finishLoad();
     log.warn("DB reloaded by DEBUG RELOAD");
     return true;
   }

@@ -94,7 +94,7 @@ export class NodeAof implements AppendOnly, NeededFiles {
 
   constructor(private readonly parts: AofParts) {
     const files = (this.files = new AofFiles(parts));
-    const { conditions, config, log, status } = parts;
+    const { conditions, config, log, role, status } = parts;
     const { memory } = parts.snapshotFile.keyspace;
     const isSaving = (): boolean => this.isRewriting || this.rewriter.rdbSaves.isSaving;
     const hasPeers = (): boolean => this.#hasPeers;
@@ -145,6 +145,10 @@ export class NodeAof implements AppendOnly, NeededFiles {
         this.#barrier.failed("the last AOF rewrite failed");
     });
     config.watch("aof-timestamp-enabled", (isOn) => (this.stream.hasTimestamps = isOn || config.hasBucket));
+    const onWritableChanged = (): void =>
+      void (this.stream.hidesExpiredKeys = role.isReplica && !config.flag("replica-read-only"));
+    config.watch("replica-read-only", onWritableChanged);
+    role.changed.on(onWritableChanged);
     config.onChange("appendonly", (isOn) => {
       if (conditions.isLoading) throw LOADING; // a rewrite would replace the files with a partial dataset
       if (isOn) this.#turnOn();

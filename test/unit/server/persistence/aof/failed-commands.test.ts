@@ -5,6 +5,8 @@ import { join } from "node:path";
 import type { Node } from "../../../../../src/server/node.ts";
 import { fileScope } from "../../../../support/cleanup.ts";
 import { logOf } from "../../../../support/copy/synthetic-aofs.ts";
+import { eventually } from "../../../../support/eventually.ts";
+import { FakeTarget } from "../../../../support/migration/fake-target.ts";
 import { bareNode, loadDump, Peer } from "../../../../support/node.ts";
 import { copyAof } from "../../../../support/persistence/aof-copy.ts";
 import { encodeRequest } from "../../../../support/resp.ts";
@@ -25,6 +27,15 @@ function nodeWith(increments: readonly Buffer[], directives = {}): Node {
       `file appendonly.aof.${i + 1}.incr.aof seq ${i + 1} type i\n`,
     );
   }
+  return node;
+}
+
+/** Returns another node that has loaded the AOF of `origin`. */
+function restarted(origin: Node): Node {
+  origin.aof.finish();
+  const node = bareNode(scope, ON);
+  copyAof(origin, node.directory);
+  loadDump(node);
   return node;
 }
 
@@ -70,11 +81,37 @@ test.each([
   origin.aof.rotation.beginIncrement(); // as in a rewrite that does not finish
   peer.submit("RENAME", "key:0", "renamed");
   peer.submit("SET", "after", "1");
-  origin.aof.finish();
-  const node = bareNode(scope, ON);
-  copyAof(origin, node.directory);
-  loadDump(node);
-  expect(new Peer(node).ask("KEYS", "*")).toBe("*1\r\n$5\r\nafter\r\n");
+  expect(new Peer(restarted(origin)).ask("KEYS", "*")).toBe("*1\r\n$5\r\nafter\r\n");
+});
+
+test.each([false, true])(
+  "a writable replica restarts although a write has ignored an expired key (rewritten since: %p)",
+  async (isRewritten) => {
+    const origin = bareNode(scope, ON);
+    origin.aof.begin();
+    const peer = new Peer(origin);
+    peer.submit("CONFIG", "SET", "replica-read-only", "no", "replica-serve-stale-data", "yes");
+    peer.submit("REPLICAOF", "127.0.0.1", (await FakeTarget.start(scope)).port);
+    peer.submit("SET", "expired", "v", "PX", 1);
+    if (isRewritten) expect(origin.aof.rewriter.runBlocking()).toBe(true);
+    const expiredAtMs = Date.now() + 2;
+    await eventually(() => Date.now() > expiredAtMs);
+    peer.submit("SADD", "set", "member");
+    peer.submit("SUNIONSTORE", "union", "expired", "set");
+    peer.submit("SET", "after", "1");
+    expect(new Peer(restarted(origin)).ask("EXISTS", "set", "after")).toBe(":2\r\n");
+  },
+);
+
+test("the AOF gets the keys that DEBUG RELOAD NOFLUSH adds", async () => {
+  const origin = bareNode(scope, ON);
+  origin.aof.begin();
+  const peer = new Peer(origin);
+  for (const request of ["SET k v", "SAVE", "DEL k", "DEBUG RELOAD NOSAVE NOFLUSH"])
+    peer.submit(...request.split(" "));
+  await eventually(() => !origin.aof.isRewriting);
+  peer.submit("RENAME", "k", "renamed");
+  expect(new Peer(restarted(origin)).ask("GET", "renamed")).toBe("$1\r\nv\r\n");
 });
 
 test("an unlogged write excuses no earlier failure", () => {
