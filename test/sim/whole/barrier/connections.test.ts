@@ -110,7 +110,7 @@ for (const change of [["FLUSHDB"], ["SWAPDB", 1, 2]])
       const changed = neighbour.must(...change);
       await sim.until("the change is in the AOF", () => point.isWritten, 1000, 1);
       server.volume.fsyncMs = FOR_EVER_MS;
-      void neighbour.call("SET", "key", "later");
+      void neighbour.call("SET", "other", "later");
       expect([await server.call("GET", "key"), await changed]).toEqual(["own", "OK"]);
       server.losePower();
       server.volume.fsyncMs = SLOW_MS;

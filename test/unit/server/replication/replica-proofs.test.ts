@@ -78,7 +78,8 @@ test("a master's second challenge costs no multiplication, and rejects the proof
 
 test("long proofs that keep arriving neither stall a check nor hide a later replica", () => {
   let nowMs = 0;
-  using _clock = spyOn(clock, "steadyMs").mockImplementation(() => ++nowMs);
+  using steadyMs = spyOn(clock, "steadyMs");
+  steadyMs.mockImplementation(() => ++nowMs);
   const links = Array.from({ length: 4 }, () => ({ ...ADDRESS, user: LESSER, challenge: createChallenge() }));
   const replica = links.at(-1)!;
   const flood = (): void => {
