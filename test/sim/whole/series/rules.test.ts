@@ -3,7 +3,6 @@ import { expect } from "bun:test";
 import type { Simulation } from "../../io/simulation.ts";
 import { SLOT_COUNT } from "../cluster.ts";
 import { PORT } from "../connection.ts";
-import { beginAtomicMigration } from "../migrations.ts";
 import { Router } from "../router.ts";
 import { keyIn } from "../scenarios/support/testbed.ts";
 import { mastersOf } from "../search/cluster/steps.ts";
@@ -24,8 +23,6 @@ import { additionOf, createRule, valuesOf } from "./steps.ts";
 
 const SLOT = 0;
 const [RAW, SUMS] = [keyIn(SLOT, "raw"), keyIn(SLOT, "sums")];
-/** The time that a snapshot takes for each key. */
-const KEY_DELAY_US = 20_000;
 const SAVING = "rdb_bgsave_in_progress";
 
 const oneTo = (last: number): number[] => Array.from({ length: last }, (_, i) => i + 1);
@@ -93,18 +90,16 @@ scenario("a script that declares only the source loses no bucket in a key-by-key
 });
 
 scenario("a rule survives an atomic migration during which its source gets samples", async (sim) => {
-  const cluster = await startCluster(sim, {
-    replicas: 1,
-    directives: { "rdb-key-save-delay": KEY_DELAY_US },
-  });
+  const cluster = await startCluster(sim, { replicas: 1 });
   const [from, to] = mastersOf(cluster);
   const router = new Router(cluster);
   await createRule(from, RAW, SUMS);
-  expect(await beginAtomicMigration(from, to, SLOT)).toBe("OK");
   let last = 0;
+  // The migration takes so few round trips that it can end before a separate request arrives.
+  const migrate = ["CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", SLOT, SLOT, "NODE", to.id];
+  await from.connect().mustAll([migrate, additionOf(RAW, ++last)]);
   do expect(await router.call(SLOT, ...additionOf(RAW, ++last))).toBeNumber();
   while (router.lastConnection!.host !== to.host);
-  expect(last).toBeGreaterThan(1);
   expect(await untilMigrationEnds(sim, from)).toMatchObject({ state: "success" });
   await expectBuckets(to, last);
   await cluster.untilHealthy();
