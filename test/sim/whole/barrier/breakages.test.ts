@@ -3,6 +3,7 @@
 import { expect, spyOn, test } from "bun:test";
 import { READ_ONLY, STATE_GENERATION } from "../../../../assembly/abi.ts";
 import { ClientOutput, ReplyQueue } from "../../../../src/server/connections/reply-barrier.ts";
+import { CallTimer } from "../../../../src/server/execution/call-timer.ts";
 import { CommandRunner } from "../../../../src/server/execution/command-runner.ts";
 import { DirectCalls } from "../../../../src/server/execution/scripting/direct-calls.ts";
 import type { Node } from "../../../../src/server/node.ts";
@@ -51,12 +52,15 @@ const isRunning = (node: Node, command: string): boolean =>
 const revealingNothing = (command: string) => (node: Node) =>
   wrap(node.layers.connections.generations, "revealAll", (call) => isRunning(node, command) || call());
 
-/** On the fast path, the engine records only the series that TS.ADD names. */
+/**
+ * The engine records only the series that TS.ADD names. A request that arrives in pieces skips the fast path, and `join`
+ * precedes the engine's call on both paths.
+ */
 function ignoreLinkedKeys({ memory, keys, layers: { base } }: Node): Disposable {
   const stack = new DisposableStack();
   let generation = 0;
   stack.use(
-    wrap(CommandRunner.prototype, "stage", (call, _client, id) => {
+    wrap(CallTimer.prototype, "join", (call, id) => {
       call();
       if (base.table.rows[id]!.command.name !== "ts.add") return;
       generation ||= memory.getU32(STATE_GENERATION);
