@@ -37,7 +37,10 @@ export function callsOf(source: string, table: CommandTable): ScriptCalls {
   return { keyspaceCall, keyExpressions: [...keyExpressions] };
 }
 
-/** Computes a key for the request that runs the script. Returns undefined if the request lacks an operand. */
+/**
+ * Computes a key for the request that runs the script. Returns undefined if the request lacks an operand, or if the key
+ * is empty: callers pass an empty argument to omit an optional key.
+ */
 export function keyOf(expression: string, args: Args): string | undefined {
   const argvAt = 3 + (args.number(2) ?? 0);
   let key = "";
@@ -48,5 +51,5 @@ export function keyOf(expression: string, args: Args): string | undefined {
       key += args.latin1(index);
     else return undefined;
   }
-  return key;
+  return key === "" ? undefined : key;
 }

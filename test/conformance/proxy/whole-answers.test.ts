@@ -145,6 +145,9 @@ test("in front of Redis, the proxy refuses a script whose source names a key of 
   }
   for (const key of KEYS)
     expect(await own.ask("EVAL", "return redis.call('echo', ARGV[1])", 1, KEYS[0]!, key)).toBe(key);
+  const withOptionalKey =
+    "if ARGV[1] ~= '' then redis.call('del', ARGV[1]) end return redis.call('get', KEYS[1])";
+  for (const key of KEYS) expect(await own.ask("EVAL", withOptionalKey, 1, key, "")).toBe(key);
 });
 
 test("a script that the proxy would refuse gets the error of an unreachable shard", async () => {
