@@ -37,8 +37,11 @@ export async function runWithoutKeys(
   nodes: readonly EmbeddedNode[],
 ): Promise<CommandReply> {
   if (request.row === undefined || !coversKeyspace(request.row.command)) return await runOnce(request, nodes);
-  for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
-    const isCurrent = takeCensus(shardMastersOf(nodes));
+  for (let attempt = 1; attempt <= MAX_ATTEMPTS; attempt++) {
+    const masters = shardMastersOf(nodes);
+    // The last attempt returns the error of a master that is still recovering.
+    const mustWait = attempt < MAX_ATTEMPTS && masters.some(isRecovering);
+    const isCurrent = mustWait ? undefined : takeCensus(masters);
     const reply = isCurrent && (await runOnce(request, nodes));
     if (isCurrent?.()) return reply!;
     request.listener.onRetry();
@@ -46,6 +49,9 @@ export async function runWithoutKeys(
   }
   throw SLOTS_KEEP_MOVING;
 }
+
+const isRecovering = ({ isRunning, cluster }: EmbeddedNode): boolean =>
+  isRunning && cluster.state.recovery !== undefined;
 
 /**
  * Returns a function that is true while no master's slots have changed, and no key has migrated. Returns undefined if two

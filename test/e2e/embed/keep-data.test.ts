@@ -43,6 +43,13 @@ test.each([
   expect(await countKeys()).toEqual([0, 0]);
 });
 
+test("command() counts all keys right after the restart of a master", async () => {
+  await using cluster = await startCluster({ masters: 3, replicas: 1 });
+  await cluster.fill(100);
+  await cluster.ownerOf("key").restart();
+  expect(await cluster.command("DBSIZE")).toBe(100);
+});
+
 test("a killed server returns with its databases, expiry times, functions and indexes, and writes no file before", async () => {
   await using server = await startServer();
   await server.commandIn(3, "SET", "key", "value", "EX", 1000);
