@@ -149,7 +149,7 @@ async function examine(
     else set.set(name, entry);
   }
   const directory = absolute(config.path("dir"));
-  const error = checkDirectoryAccess(directory, !config.isSentinel);
+  const error = checkDirectoryAccess(directory, config.needsWritableDir);
   if (error !== undefined) refuse(new FatalConfigError(`cannot use dir ${directory}: ${error}`));
   const logfile = config.path("logfile") && absolute(config.path("logfile"), directory);
   const logError = logfile === "" || exists(logfile) ? undefined : checkDirectoryAccess(directoryOf(logfile));

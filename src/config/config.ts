@@ -175,6 +175,12 @@ export class Config implements Configuration {
     return this.sentinelLines !== undefined;
   }
 
+  /** False if the process writes nothing to `dir` by itself. */
+  get needsWritableDir(): boolean {
+    if (this.mode !== "standalone") return !this.isSentinel;
+    return this.flag("appendonly") || this.value("save").length > 0;
+  }
+
   get mode(): "sentinel" | "cluster" | "standalone" {
     if (this.isSentinel) return "sentinel";
     return this.flag("cluster-enabled") ? "cluster" : "standalone";

@@ -8,7 +8,7 @@ import { StartError } from "../../io/serving/start-error.ts";
 /** Returns `dir` as an absolute path, and records it so for CONFIG GET and CONFIG REWRITE. */
 export function openDirectory(config: Config): string {
   const directory = absolute(config.path("dir"));
-  const error = checkDirectoryAccess(directory, !config.isSentinel);
+  const error = checkDirectoryAccess(directory, config.needsWritableDir);
   if (error !== undefined) throw new StartError(`cannot use dir ${directory}: ${error}`);
   config.recordPath("dir", directory);
   return directory;

@@ -116,6 +116,20 @@ test.skipIf(!canDropPrivileges)(
   },
 );
 
+test.skipIf(!canDropPrivileges)(
+  "a server without persistence serves the dump of a read-only directory",
+  async () => {
+    const flags = { ...BIND, "cluster-enabled": "no", save: "" };
+    const dir = tempDir(scope);
+    const writer = await start(scope, "server", [...SLOTMESH, "server"], flags, { dir });
+    await (await writer.connect()).mustAll([["SET", "key", "value"], ["SAVE"]]);
+    await writer.stop();
+    const confined = [...inReadOnlyDirectory(join(dir, "dump.rdb")), ...SLOTMESH, "server"];
+    const reader = await start(scope, "server", confined, flags, { dir });
+    expect(await (await reader.connect()).ask("GET", "key")).toBe("value");
+  },
+);
+
 describe("a sentinel that is started outside its dir", () => {
   function writeScript(dir: string, name: string): void {
     writeFileSync(join(dir, name), '#!/bin/sh\necho "$1 $(pwd -P)" >> events\n', { mode: 0o755 });
