@@ -56,7 +56,7 @@ export function canReopenExactly(source: Series): bool {
   const samples = source.samples;
   for (let rule = source.rules; rule != null && samples.length > 0; rule = rule!.next) {
     const start = rule.buckets().startOf(samples.last().time);
-    if (start != rule.start && !isIntact(samples, rule, start) && resultsOf(source, rule) != null)
+    if (start != rule.start && !isIntact(source, rule, start) && resultsOf(source, rule) != null)
       return false;
   }
   return true;
@@ -81,7 +81,7 @@ function canCorrect(source: Series, rule: Rule, time: u64, correction: Correctio
 
 function canRecompute(source: Series, rule: Rule, time: u64): bool {
   const start = rule.buckets().startOf(time);
-  const hasSamples = isIntact(source.samples, rule, start);
+  const hasSamples = isIntact(source, rule, start);
   if (hasSamples && rule.buckets().endOf(time) > source.samples.chunk(0).firstTime) return true;
   const results = resultsOf(source, rule);
   if (results == null || (start < results.minTime() && rule.aggregator != Aggregator.Twa)) return true;
@@ -90,15 +90,28 @@ function canRecompute(source: Series, rule: Rule, time: u64): bool {
 }
 
 /** Returns true if no sample that `refresh` needs for the bucket is known to have expired. */
-function isIntact(samples: Samples, rule: Rule, start: u64): bool {
+function isIntact(source: Series, rule: Rule, start: u64): bool {
+  const samples = source.samples;
   if (start < max(samples.minTime(), samples.keptFrom)) return false;
   if (rule.aggregator != Aggregator.Twa) return true;
   // The bucket of the previous number is computed again too, and its line begins at a still earlier number.
-  const hasAllSamples = samples.keptFrom == 0 && samples.chunk(0).firstTime >= samples.minTime();
+  const hasAllSamples = hasFirstSample(source, rule);
   const before = samples.numberBefore(start);
   if (before == null) return hasAllSamples;
   const beforeStart = rule.buckets().startOf(before.time);
   return hasAllSamples ? beforeStart >= samples.minTime() : samples.numberBefore(beforeStart) != null;
+}
+
+/** Returns true if none of the rule's samples has expired. For a loaded series, only the destination can show that. */
+function hasFirstSample(source: Series, rule: Rule): bool {
+  const samples = source.samples;
+  const firstTime = samples.chunk(0).firstTime;
+  if (samples.keptFrom == 0) return firstTime >= samples.minTime();
+  const start = rule.buckets().startOf(firstTime);
+  if (start < max(samples.minTime(), samples.keptFrom)) return false;
+  const results = resultsOf(source, rule);
+  if (results == null || results.retention != 0 || results.keptFrom != 0) return false;
+  return results.length == 0 || results.chunk(0).firstTime >= start;
 }
 
 /** Returns the samples of the destination, or null if the rule has ended. */

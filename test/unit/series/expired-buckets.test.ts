@@ -137,6 +137,22 @@ test("a late sample is refused if its twa neighbor starts before the retention",
   expectRefused("TS.MADD", "k", 1010, 7);
 });
 
+test("a loaded series accepts a late sample in its first twa buckets, unless an earlier result shows a loss", () => {
+  fill("twa", -1);
+  setRetention(5000);
+  engine.must("TS.MADD", "k", 10_000, 2, "k", 11_000, 2);
+  reload();
+  expect(engine.reply("TS.MADD", "k", 10_500, 4, "k", 11_000, 4)).toEqual([10_500, 11_000]);
+  expect(engine.range("d")).toEqual([[10_000, 3.5]]);
+
+  fill("twa", 20);
+  setRetention(5000);
+  engine.must("TS.MADD", ...[10_100, 10_200, 11_000].flatMap((time) => ["k", time, 2]));
+  reload();
+  expect(engine.range("k")).toHaveLength(3);
+  expectRefused("TS.MADD", "k", 10_500, 4);
+});
+
 test("a bucket whose only NaN is replaced has no countnan result", () => {
   fill("countnan", 980);
   engine.must("TS.MADD", "k", 990, "NaN", "k", 1000, 1, "k", 990, 1);
