@@ -23,6 +23,13 @@ async function send(caller: Caller, line: string): Promise<string> {
   return flatText(await caller.call(name!, ...args));
 }
 
+/** Each run leaves over 1 GB of garbage, which would otherwise pile up across scenarios and seeds. */
+const largeScenario: typeof scenario = (name, body) =>
+  scenario(name, (sim) => {
+    Bun.gc(true);
+    return body(sim);
+  });
+
 async function check(
   caller: Caller,
   steps: readonly (readonly [request: string, reply: string])[],
@@ -84,7 +91,7 @@ scenario(
   },
 );
 
-scenario("a restart keeps a series that the largest request has created", async (sim) => {
+largeScenario("a restart keeps a series that the largest request has created", async (sim) => {
   const server = await startStandalone(sim, 1, { appendonly: "yes", "auto-aof-rewrite-percentage": 0 });
   await server.must("TS.CREATE", "k", "LABELS", "a", "x".repeat(64 * 2 ** 20 - "kLABELSa".length));
   await server.must("WAITAOF", 1, 0, 0);
@@ -177,7 +184,7 @@ scenario("series are joined and reduced by their times", async (sim) => {
   ]);
 });
 
-scenario("a long selected label is not read again for each label of a series", async (sim) => {
+largeScenario("a long selected label is not read again for each label of a series", async (sim) => {
   const server = await startStandalone(sim, 1);
   const labels = Array.from({ length: 10_000 }, (_, i) => [`label${i}`, "v"]).flat();
   await server.must("TS.CREATE", "k", "LABELS", ...labels);
@@ -207,7 +214,7 @@ scenario(
   },
 );
 
-scenario("TS.DELETERULE has the size limit of the other requests", async (sim) => {
+largeScenario("TS.DELETERULE has the size limit of the other requests", async (sim) => {
   const server = await startStandalone(sim, 1);
   await server.must("TS.CREATE", "k");
   expect(await server.call("TS.DELETERULE", "k", "d".repeat(64 * 2 ** 20))).toContain("exceed");
