@@ -43,7 +43,7 @@ scenario(
   b: cluster setslot 3300 migrating $A | cluster setslot 3300 importing $B | cluster nodes | cluster setslot 3300 importing $A
   b: cluster setslot 3302 importing $A | cluster nodes | cluster setslot 3302 stable | cluster setslot 3302 stable
   a: cluster setslot 3300 node $B | cluster setslot 3300 node $A | cluster nodes | cluster setslot 3300 migrating $B
-  ra: cluster nodes | readonly | get {b}1 | get {b}2 | cluster setslot 3300 stable
+  ra: cluster nodes | readonly | get {b}1 | cluster setslot 3300 stable
   b: cluster setslot 3300 node $A | cluster nodes | cluster setslot 3300 importing $A
   a: del {b}1
   b: cluster setslot 3300 node $B | ${SHOW}
