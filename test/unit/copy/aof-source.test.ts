@@ -389,6 +389,16 @@ test("--until needs the AOF of a node whose slots have moved since", async () =>
   expect((await read(target, { untilSecond: 300 })).gaps).toEqual([]);
 });
 
+test("--until does not trust a cluster node's AOF whose later damage may hide an import", async () => {
+  const gapsOf = async (nodes?: Record<string, string>) => {
+    const dir = nodeWith("@200; SET a 1; @300", nodes && confOf("a", nodes));
+    appendFileSync(join(dir, INCREMENT), Buffer.concat([Buffer.from("?"), logOf("RESTORE-ASKING b 0 x")]));
+    return (await read(dir, { untilSecond: 250 })).gaps;
+  };
+  expect(await gapsOf({ a: "1 0-16383" })).toEqual([expect.stringContaining("is damaged after that time")]);
+  expect(await gapsOf()).toEqual([]);
+});
+
 test("--until needs the AOF of a node from which keys have migrated since", async () => {
   const stop = { untilSecond: 250 };
   const gapsOf = async (...paths: string[]): Promise<string[]> => (await read(paths, stop)).gaps;

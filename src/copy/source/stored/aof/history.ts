@@ -54,6 +54,8 @@ export class AofHistory {
   readonly swaps: { readonly writes: number; readonly databases: readonly number[] }[] = [];
   /** The position of the first timestamp after `untilSecond`. */
   afterUntil: AofPosition | undefined;
+  /** True if the scan has ended at damage after `afterUntil`. */
+  hasLaterDamage = false;
   /** The number of writes before the last import of a slot or of a migrating key. */
   lastImportWrites = 0;
   /** True if the AOF has a control record of a slot migration. */
@@ -104,6 +106,7 @@ export class AofHistory {
         // A wrong checksum also concerns the commands before it.
         if (cut === undefined || (cut.file === file && error.offset < cut.offset))
           throw damaged(file, error.offset, error.message);
+        this.hasLaterDamage = true;
         return; // the replay ends before the damage
       }
     }

@@ -17,8 +17,16 @@ export async function checkLaterImports(histories: readonly AofHistory[], gaps: 
       gaps.push(
         `${history.aof.path} has imported slot ${slot} since that time. Add the AOF of the node that had the slot before. If it is there, the nodes' clocks differed: choose a time outside the migration.`,
       );
+    else if (history.hasLaterDamage && (others.length > 0 || mayHaveImported(history)))
+      gaps.push(
+        `${history.aof.path} is damaged after that time, so it does not show whether slots have moved to its node since. Use the AOF of a replica.`,
+      );
   }
 }
+
+/** A node that has never been in a cluster has no epoch. */
+const mayHaveImported = ({ aof: { nodesConf }, hasMigration }: AofHistory): boolean =>
+  hasMigration || (nodesConf?.currentEpoch ?? 0) > 0;
 
 /** Compares the control records, which also cover a slot whose keys were deleted before it moved. */
 function findSlotWithoutSource(target: AofHistory, others: readonly AofHistory[]): number | undefined {
@@ -54,7 +62,7 @@ async function findKeyWithoutSource(
   return unmatched.values().next().value;
 }
 
-/** Visits the arguments of each command with this name after the time of `--until`, up to any damage. */
+/** Visits the arguments of each command with this name after the time of `--until`, up to any damage, which `checkLaterImports` reports. */
 async function eachLaterCommand(
   { afterUntil, aof: { files } }: AofHistory,
   name: string,
