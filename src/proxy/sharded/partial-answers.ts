@@ -3,7 +3,7 @@
 import type { CommandTable, Row } from "../../commands/table.ts";
 import { digest } from "../../io/hash.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
-import { ReplyError } from "../../resp/errors.ts";
+import { NO_SCRIPT, ReplyError } from "../../resp/errors.ts";
 import type { ClientPool, ProxyClient } from "../connection/client.ts";
 import type { Links, ShardSet } from "../upstream/shard-set.ts";
 import { callsOf, keyOf, type ScriptCalls } from "./script-source.ts";
@@ -23,16 +23,32 @@ interface RequestRouter {
 }
 
 export class PartialAnswers {
-  /** The result of `callsOf` by SHA1, for the scripts that have such calls. */
+  /** The result of `callsOf` by SHA1, least recently used first. */
   readonly #calls = new Map<string, ScriptCalls>();
+  /** True once `#calls` has dropped a script with such calls. An unknown script must then be sent again. */
+  #hasDroppedCalls = false;
   /** For a postponed request: why its shard was unreachable. */
   readonly #failures = new WeakMap<ProxyClient, ReplyError>();
 
   /** Remembers a script for EVALSHA. Returns its calls that can need another shard. */
   inspect(source: string, table: CommandTable): ScriptCalls {
     const calls = callsOf(source, table);
-    const hasCalls = calls.keyspaceCall !== undefined || calls.keyExpressions.length > 0;
-    if (hasCalls && this.#calls.size < MAX_DIGESTS) this.#calls.set(digest("sha1", bytesOf(source)), calls);
+    this.#remember(digest("sha1", bytesOf(source)), calls);
+    return calls;
+  }
+
+  #remember(name: string, calls: ScriptCalls): void {
+    this.#calls.delete(name);
+    this.#calls.set(name, calls);
+    if (this.#calls.size <= MAX_DIGESTS) return;
+    const [oldest, { keyspaceCall, keyExpressions }] = this.#calls.entries().next().value!;
+    this.#calls.delete(oldest);
+    this.#hasDroppedCalls ||= keyspaceCall !== undefined || keyExpressions.length > 0;
+  }
+
+  #recall(name: string): ScriptCalls | undefined {
+    const calls = this.#calls.get(name);
+    if (calls !== undefined) this.#remember(name, calls);
     return calls;
   }
 
@@ -66,8 +82,8 @@ export class PartialAnswers {
     const calls =
       runs === "script"
         ? this.inspect(args.latin1(1), commands.table)
-        : this.#calls.get(args.latin1(1).toLowerCase());
-    if (calls === undefined) return undefined;
+        : this.#recall(args.latin1(1).toLowerCase());
+    if (calls === undefined) return runs === "digest" && this.#hasDroppedCalls ? NO_SCRIPT : undefined;
     const { keyspaceCall: name, keyExpressions } = calls;
     if (name !== undefined && args.number(2) === 0)
       return new ReplyError(

@@ -150,6 +150,15 @@ test("in front of Redis, the proxy refuses a script whose source names a key of 
   for (const key of KEYS) expect(await own.ask("EVAL", withOptionalKey, 1, key, "")).toBe(key);
 });
 
+test("in front of Redis, no number of other scripts lets EVALSHA escape the check", async () => {
+  const own = await (await startInProcessProxy(scope, { servers: serverLines(shards) })).connect();
+  const scripts = Array.from({ length: 10_002 }, (_, i) => `return redis.call('dbsize') + ${i}`);
+  const digests = await Promise.all(scripts.map((script) => own.text("SCRIPT", "LOAD", script)));
+  expect(await own.ask("EVALSHA", digests.at(-1)!, 0)).toStartWith("-ERR a script without keys");
+  expect(await own.ask("EVALSHA", digests[0]!, 0)).toStartWith("-NOSCRIPT");
+  expect(await own.ask("EVALSHA", await own.text("SCRIPT", "LOAD", "return 7"), 0)).toBe(7);
+});
+
 test("a script that the proxy would refuse gets the error of an unreachable shard", async () => {
   const servers = (await freePorts(2)).map((port) => `127.0.0.1:${port}:1`);
   const own = await (await startInProcessProxy(scope, { servers })).connect();
