@@ -474,6 +474,10 @@ export const READ_ONLY_REPLICA = fixed("READONLY You can't write against a read 
 export const SLOTS_KEEP_MOVING = fixed(
   "TRYAGAIN Slots keep changing their owner, so the command may not have covered every key exactly once",
 );
+export const repeatedKey = (slot: number): ReplyError =>
+  new ReplyError(
+    `TRYAGAIN Two masters have the same key of slot ${slot}, so the command would count it twice: finish that slot's migration`,
+  );
 export const FAILOVER_FOR_SCRIPT = fixed("TRYAGAIN A failover is in progress");
 export const NO_REPLICAS = fixed("NOREPLICAS Not enough good replicas to write.");
 export const MASTER_DOWN = fixed(

@@ -155,6 +155,11 @@ export class EmbeddedNode {
     return !this.node.isStopped && !this.node.domain.hasEnded;
   }
 
+  /** True for a running master that has restarted, and does not know yet whether a replica has newer data. */
+  get isRecovering(): boolean {
+    return this.isRunning && this.cluster.state.recovery !== undefined;
+  }
+
   /** The underlying node. Throws an Error if it is not running. */
   get running(): Node {
     if (this.isRunning) return this.node;

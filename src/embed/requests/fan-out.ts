@@ -5,9 +5,10 @@ import { isReplica } from "../../cluster/node.ts";
 import { coversKeyspace } from "../../commands/row.ts";
 import type { Row } from "../../commands/table.ts";
 import { pause } from "../../io/clock.ts";
-import { type FanOut, fanOutOf } from "../../proxy/routing/tips.ts";
+import { type FanOut, fanOutOf, isAdditive } from "../../proxy/routing/tips.ts";
+import { byteText } from "../../resp/byte-text.ts";
 import { encodeRequest } from "../../resp/encode.ts";
-import { INVALID_CURSOR, SLOTS_KEEP_MOVING } from "../../resp/errors.ts";
+import { INVALID_CURSOR, repeatedKey, SLOTS_KEEP_MOVING } from "../../resp/errors.ts";
 import type { CommandReply } from "../api.ts";
 import type { EmbeddedNode } from "../nodes/node.ts";
 import { masterOfSlot } from "../placement.ts";
@@ -37,11 +38,14 @@ export async function runWithoutKeys(
   nodes: readonly EmbeddedNode[],
 ): Promise<CommandReply> {
   if (request.row === undefined || !coversKeyspace(request.row.command)) return await runOnce(request, nodes);
+  const countsKeys = isAdditive(fanOutOf(request.row.command)?.merge);
   for (let attempt = 1; attempt <= MAX_ATTEMPTS; attempt++) {
     const masters = shardMastersOf(nodes);
     // The last attempt returns the error of a master that is still recovering.
-    const mustWait = attempt < MAX_ATTEMPTS && masters.some(isRecovering);
-    const isCurrent = mustWait ? undefined : takeCensus(masters);
+    const mustWait = attempt < MAX_ATTEMPTS && masters.some(({ isRecovering }) => isRecovering);
+    const repeatedSlot = countsKeys ? findRepeatedSlot(masters) : undefined;
+    if (repeatedSlot !== undefined && attempt === MAX_ATTEMPTS) throw repeatedKey(repeatedSlot);
+    const isCurrent = mustWait || repeatedSlot !== undefined ? undefined : takeCensus(masters);
     const reply = isCurrent && (await runOnce(request, nodes));
     if (isCurrent?.()) return reply!;
     request.listener.onRetry();
@@ -50,8 +54,25 @@ export async function runWithoutKeys(
   throw SLOTS_KEEP_MOVING;
 }
 
-const isRecovering = ({ isRunning, cluster }: EmbeddedNode): boolean =>
-  isRunning && cluster.state.recovery !== undefined;
+/** Returns a slot that has a key on two masters, because MIGRATE is waiting for the target or has timed out. */
+function findRepeatedSlot(masters: readonly EmbeddedNode[]): number | undefined {
+  const running = masters.filter(({ isRunning }) => isRunning);
+  for (const target of running)
+    for (const [slot, sourceId] of target.cluster.state.slots.importing) {
+      const source = running.find(({ cluster }) => cluster.id === sourceId);
+      if (source === undefined) continue;
+      const arrived = keysInSlot(target, slot);
+      if (arrived.size > 0 && !arrived.isDisjointFrom(keysInSlot(source, slot))) return slot;
+    }
+  return undefined;
+}
+
+function keysInSlot({ latest }: EmbeddedNode, slot: number): Set<string> {
+  const { keys, memory } = latest.layers.base;
+  const names = new Set<string>();
+  keys.slots.keysInSlot(slot, Infinity, (key) => names.add(byteText(memory.copy(key))));
+  return names;
+}
 
 /**
  * Returns a function that is true while no master's slots have changed, and no key has migrated. Returns undefined if two

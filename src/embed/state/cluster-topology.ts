@@ -66,7 +66,7 @@ export class ClusterTopology implements Topology {
 
   shards(): readonly EmbeddedShard[] | string {
     const running = this.nodes.filter(({ isRunning }) => isRunning);
-    const recovering = running.find(({ cluster }) => cluster.state.recovery !== undefined);
+    const recovering = running.find(({ isRecovering }) => isRecovering);
     if (recovering !== undefined) return `port ${recovering.port} is recovering from a restart`;
     const shards = running
       .filter(({ cluster }) => cluster.isMaster)

@@ -127,6 +127,8 @@ export interface OwnSlots {
   readonly migrating: ReadonlyMap<number, string>;
   readonly importing: ReadonlySet<number>;
   readonly configEpoch: number;
+  /** The `host:port` of each other master that, as far as the node knows, is up and owns no slot. */
+  readonly slotlessMasters: readonly string[];
 }
 
 export function readOwnSlots(text: string): OwnSlots {
@@ -146,7 +148,10 @@ export function readOwnSlots(text: string): OwnSlots {
   const importing = new Set(
     own.filter((word) => word.includes("-<-")).map((word) => parseInt(word.slice(1))),
   );
-  return { served, migrating, importing, configEpoch: Number(myself[6] ?? 0) };
+  const slotlessMasters = lines
+    .filter(([, , flags, , , , , , firstSlot]) => /^master(,nofailover)?$/.test(flags ?? "") && !firstSlot)
+    .map(([id]) => addresses.get(id!)!);
+  return { served, migrating, importing, configEpoch: Number(myself[6] ?? 0), slotlessMasters };
 }
 
 /** True if the node had all its keys of the slot between two reads. A new epoch may mean that the slot left and returned. */

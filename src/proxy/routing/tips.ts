@@ -34,3 +34,6 @@ export function fanOutOf(command: Command | undefined): FanOut | undefined {
   if (targets === "owners") return { targets, merge: "in order" };
   return { targets, merge: command?.tips?.includes("nondeterministic_output_order") ? "joined" : undefined };
 }
+
+/** True if a key that two shards report would count twice in the merged reply. */
+export const isAdditive = (merge: FanOut["merge"]): boolean => merge === "sum" || merge === "joined";

@@ -1,13 +1,20 @@
 // Checks that a command for all keys of a cluster, such as KEYS or FLUSHALL, covers each key exactly once. The masters
 // answer at different times, so each reports its own slots before and after the command.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
-import { ReplyError } from "../../resp/errors.ts";
+import { repeatedKey, ReplyError, SLOTS_KEEP_MOVING } from "../../resp/errors.ts";
 import { readReply } from "../../resp/reply-reader.ts";
 import { hasKeptSlot, type OwnSlots } from "../routing/slot-scan.ts";
 import { countMigratedKeys, uncheckedError } from "../upstream/process-check.ts";
 import type { ShardSet } from "../upstream/shard-set.ts";
 import type { ProxyShard } from "../upstream/shard.ts";
-import { fetchOwnSlots, query } from "./scanning.ts";
+import {
+  fetchKeysInSlot,
+  fetchOwnSlots,
+  fetchSlotlessImporters,
+  nodeAt,
+  type NodeSlots,
+  query,
+} from "./slot-queries.ts";
 
 const DENIED = /^(NOPERM|NOAUTH|ERR unknown)/;
 
@@ -21,6 +28,8 @@ export interface Census {
   readonly shards: readonly ProxyShard[];
   /** Resolves with true if no slot or key has moved since the census. */
   isCurrent(): Promise<boolean>;
+  /** Resolves with an error if two nodes may have the same key: MIGRATE is waiting for the target, or has timed out. */
+  checkForRepeats(): Promise<ReplyError | undefined>;
 }
 
 async function reportOf(shard: ProxyShard): Promise<Report> {
@@ -42,10 +51,21 @@ function hasOneOwnerPerSlot({ slots }: ShardSet, reports: readonly Report[]): bo
   return ownerCounts.every((count, slot) => count === 1 || (count === 0 && !slots!.masterOf(slot)));
 }
 
+async function findRepeatedSlot(nodes: readonly NodeSlots[]): Promise<number | undefined> {
+  for (const { shard, local } of nodes)
+    for (const slot of local.importing) {
+      const owner = nodes.find((node) => node.local.served.has(slot))?.shard;
+      if (owner === undefined || owner === shard) continue;
+      const arrived = new Set(await fetchKeysInSlot(shard, slot));
+      if (arrived.size > 0 && (await fetchKeysInSlot(owner, slot)).some((key) => arrived.has(key)))
+        return slot;
+    }
+  return undefined;
+}
+
 /** Resolves with undefined while a slot changes its owner. Rejects with a ReplyError if a master is unavailable. */
 export async function takeCensus(set: ShardSet): Promise<Census | undefined> {
-  const redirects = set.redirects!;
-  await redirects.syncMasters();
+  await set.redirects!.syncMasters();
   const masters = set.shards;
   let reports: readonly Report[];
   try {
@@ -55,10 +75,12 @@ export async function takeCensus(set: ShardSet): Promise<Census | undefined> {
     throw uncheckedError("CLUSTER NODES and CLUSTER COUNTKEYSINSLOT", "a moving slot");
   }
   if (!hasOneOwnerPerSlot(set, reports)) return undefined;
+  const owners = masters.map((shard, i) => ({ shard, local: reports[i]! }));
+  const nodes = [...owners, ...(await fetchSlotlessImporters(set, owners))];
   const targets = reports.flatMap(({ migrating }) =>
-    [...migrating].flatMap(([slot, to]) => redirects.followRedirect(`ASK ${slot} ${to}`)?.shard ?? []),
+    [...migrating.values()].flatMap((to) => nodeAt(set, to) ?? []),
   );
-  const shards = [...new Set([...masters, ...targets])];
+  const shards = [...new Set([...nodes.map(({ shard }) => shard), ...targets])];
   // The reports do not show the keys that return from a cancelled migration.
   const countMigrated = async (): Promise<string> =>
     (await Promise.all(shards.map((shard) => countMigratedKeys(set, shard)))).join();
@@ -67,5 +89,12 @@ export async function takeCensus(set: ShardSet): Promise<Census | undefined> {
     const [later, migratedLater] = await Promise.all([Promise.all(masters.map(reportOf)), countMigrated()]);
     return migratedLater === migrated && later.every((after, i) => hasKeptAll(reports[i]!, after));
   };
-  return { shards, isCurrent };
+  const checkForRepeats = async (): Promise<ReplyError | undefined> => {
+    if (nodes.every(({ local }) => local.importing.size === 0)) return undefined;
+    // A slot may be large, so do not list it for an attempt that will fail anyway.
+    if (!(await isCurrent())) return SLOTS_KEEP_MOVING;
+    const slot = await findRepeatedSlot(nodes);
+    return slot === undefined ? undefined : repeatedKey(slot);
+  };
+  return { shards, isCurrent, checkForRepeats };
 }

@@ -10,6 +10,7 @@ import { releaseBuffer } from "../routing/buffer-pool.ts";
 import { keyRunOf } from "../routing/key-run.ts";
 import { type Merge, Merger } from "../routing/merge.ts";
 import { type Parts, writeParts } from "../routing/split.ts";
+import { isAdditive } from "../routing/tips.ts";
 import { errorBytes, isError, ReplyCollector, type ReplyReceiver } from "../upstream/reply-collector.ts";
 import { takeCensus } from "./census.ts";
 import type { ShardRouter } from "./router.ts";
@@ -81,11 +82,13 @@ async function coverCluster(
 ): Promise<Uint8Array> {
   const { client, set } = router;
   const endMs = monotonicMs() + REPEAT_FOR_MS;
+  let obstacle: ReplyError | undefined;
   // A slow command also gets a second attempt.
   for (let attempt = 0; attempt < 2 || monotonicMs() < endMs; attempt++) {
     const census = await takeCensus(set);
+    obstacle = isAdditive(merge) ? await census?.checkForRepeats() : undefined;
     if (client.isDisconnected) break;
-    if (census !== undefined) {
+    if (census !== undefined && obstacle === undefined) {
       const links = census.shards.map((shard) => router.sharedLinkTo(shard));
       const reply = await new Promise<Uint8Array>((resolve) => {
         const receiver = Object.assign(new ReplyCollector(resolve), { queue });
@@ -96,7 +99,7 @@ async function coverCluster(
     }
     await pause(REPEAT_DELAY_MS);
   }
-  throw SLOTS_KEEP_MOVING;
+  throw obstacle ?? SLOTS_KEEP_MOVING;
 }
 
 /** Sends a request that concerns the keys of all shards to a node that can answer for them, or throws a ReplyError. */

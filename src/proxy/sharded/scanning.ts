@@ -7,9 +7,8 @@ import { Glob } from "../../resp/glob.ts";
 import type { Args } from "../../engine/args.ts";
 import { nowMs, pause } from "../../io/clock.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
-import { encodeRequest, type Part } from "../../resp/encode.ts";
+import { encodeRequest } from "../../resp/encode.ts";
 import { ReplyError } from "../../resp/errors.ts";
-import { readReply } from "../../resp/reply-reader.ts";
 import type { Reply } from "../../resp/reply.ts";
 import type { PendingReply } from "../connection/reply-queue.ts";
 import { wordsOf } from "../routing/request-table.ts";
@@ -20,31 +19,22 @@ import {
   hasKeptSlot,
   mustList,
   type OwnSlots,
-  readOwnSlots,
   type SlotHistory,
   slotPositionAt,
   type SlotScanPosition,
 } from "../routing/slot-scan.ts";
-import type { ShardLink } from "../upstream/link.ts";
 import { checkImports, checkProcess, countMigratedKeys } from "../upstream/process-check.ts";
 import { DEFAULT_PROFILE } from "../upstream/profile.ts";
-import {
-  bulksOf,
-  deliverReply,
-  errorText,
-  isError,
-  ReplyCollector,
-  sendRequest,
-} from "../upstream/reply-collector.ts";
+import { deliverReply, errorText, ReplyCollector } from "../upstream/reply-collector.ts";
 import { withCursor } from "../upstream/scan-reply.ts";
 import type { ShardSet } from "../upstream/shard-set.ts";
 import type { Imports, ProxyShard } from "../upstream/shard.ts";
 import type { ShardRouter } from "./router.ts";
+import { fetchKeysInSlot, fetchOwnSlots, fetchSlotlessImporters, nodeAt, queryOn } from "./slot-queries.ts";
 
 /** Maximum number of slots listed per SCAN call, and the number of slots queried concurrently. */
 const MAX_SLOTS_PER_STEP = 1024;
 const SLOT_BATCH_SIZE = 16;
-const ALL_KEYS = 1_000_000_000;
 /** How long to wait for the new owner of a slot that no known master claims. */
 const TOPOLOGY_WAIT_MS = 1000;
 const POLL_INTERVAL_MS = 20;
@@ -196,7 +186,7 @@ async function movedKeys(
   count: number,
 ): Promise<Moved> {
   if (!set.isLocated) await set.redirects?.syncMasters(); // the seeds may be only some of the masters
-  const { shards, redirects, revision } = set;
+  const { shards, revision } = set;
   // The pool's user lists the keys, so a client with its own login must first prove that it may scan.
   if (profile.login !== undefined) await queryOn(shards[0]!.link(profile, 0), ["SCAN", 0, "COUNT", 1]);
   const masters = await Promise.all(shards.map((shard) => fetchMasterSlots(set, shard)));
@@ -211,6 +201,7 @@ async function movedKeys(
       return { keys: [], next: cursorOf(stop) };
     throw new ReplyError(`CLUSTERDOWN No master serves hash slot ${lostSlot}, so SCAN would skip its keys`);
   }
+  const nodes = [...masters, ...(await fetchSlotlessImporters(set, masters))];
   const keys: string[] = [];
   const listed = new Map<number, MasterSlots>();
   let slot = stop.slot;
@@ -223,10 +214,10 @@ async function movedKeys(
       const to = local.migrating.get(slot);
       // The target of a cancelled migration has keys until they are moved back.
       const former =
-        to === undefined ? masters.find((each) => each.local.importing.has(slot))?.shard : undefined;
+        to === undefined ? nodes.find((each) => each.local.importing.has(slot))?.shard : undefined;
       if (shard === slots.masterOf(slot) && (to ?? former) === undefined && !mustList(slots, stop, slot))
         continue;
-      const target = to === undefined ? undefined : redirects?.followRedirect(`ASK ${slot} ${to}`)?.shard;
+      const target = to === undefined ? undefined : nodeAt(set, to);
       listings.push(keysOf(slot, [former, shard, target]));
       listed.set(slot, owner);
     }
@@ -269,9 +260,6 @@ interface MasterSlots {
   readonly local: OwnSlots & Imports;
 }
 
-export const fetchOwnSlots = async (shard: ProxyShard): Promise<OwnSlots> =>
-  readOwnSlots(String(readReply(await query(shard, "CLUSTER", "NODES"))));
-
 async function fetchSlotsAndImports(set: ShardSet, shard: ProxyShard): Promise<OwnSlots & Imports> {
   const [own, migratedKeyCount] = await Promise.all([fetchOwnSlots(shard), countMigratedKeys(set, shard)]);
   return { ...own, migratedKeyCount };
@@ -288,9 +276,7 @@ async function fetchMasterSlots(set: ShardSet, shard: ProxyShard): Promise<Maste
 async function keysOf(slot: number, shards: readonly (ProxyShard | undefined)[]): Promise<readonly string[]> {
   const keys: string[] = [];
   for (const shard of shards)
-    if (shard !== undefined)
-      for (const key of bulksOf(await query(shard, "CLUSTER", "GETKEYSINSLOT", slot, ALL_KEYS)))
-        keys.push(key);
+    if (shard !== undefined) for (const key of await fetchKeysInSlot(shard, slot)) keys.push(key);
   return keys;
 }
 
@@ -314,14 +300,4 @@ async function filterByType(
     ),
   );
   return keys.filter((_, i) => types[i]!.toLowerCase() === type);
-}
-
-export const query = (shard: ProxyShard, ...request: readonly Part[]): Promise<Uint8Array> =>
-  queryOn(shard.link(DEFAULT_PROFILE, 0), request);
-
-/** Rejects with a ReplyError on an error reply. */
-async function queryOn(link: ShardLink, request: readonly Part[]): Promise<Uint8Array> {
-  const reply = await sendRequest(link, encodeRequest(request));
-  if (isError(reply)) throw new ReplyError(errorText(reply));
-  return reply;
 }

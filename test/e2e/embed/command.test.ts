@@ -178,6 +178,18 @@ describe("a cluster", () => {
     expect(await scan).toEqual(["0", ["a"]]);
   });
 
+  test("DBSIZE and KEYS wait while two masters have the same key", async () => {
+    const [source, target] = [cluster.ownerOf("a"), cluster.ownerOf("b")];
+    const slot = (await cluster.command("CLUSTER", "KEYSLOT", "a")) as number;
+    await cluster.command("SET", "a", 1);
+    await target.command("CLUSTER", "SETSLOT", slot, "IMPORTING", source.id);
+    await source.command("CLUSTER", "SETSLOT", slot, "MIGRATING", target.id);
+    await source.command("MIGRATE", target.host, target.port, "a", 0, 60_000, "COPY");
+    const replies = Promise.all([cluster.command("DBSIZE"), cluster.command("KEYS", "*")]);
+    await source.command("MIGRATE", target.host, target.port, "a", 0, 60_000, "REPLACE");
+    expect(await replies).toEqual([1, ["a"]]);
+  });
+
   test("runs a script once, whatever error it returns", async () => {
     const script = "redis.call('INCR', KEYS[1]) return redis.error_reply(ARGV[1])";
     const owner = cluster.ownerOf("a");
