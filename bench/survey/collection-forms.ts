@@ -168,7 +168,7 @@ export const COLLECTION_FORMS: readonly Form[] = [
     "XCLAIM stream:# group bob 0 1-0",
     "XAUTOCLAIM stream:# group bob 0 0",
     "XSETID stream:# 20-0",
-    "XCFGSET stream:# IDMP-DURATION 60",
+    "XCFGSET stream:# IDMP-DURATION 60; XCFGSET stream:# IDMP-DURATION 90",
     "XGROUP SETID stream:# group 0",
     "XGROUP CREATE stream:# new $; XGROUP DESTROY stream:# new",
   ]),
