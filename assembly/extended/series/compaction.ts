@@ -83,7 +83,8 @@ function append(samples: Samples, rule: Rule, destination: usize, previousTime: 
   const sample = samples.last();
   const summary = rule.summary();
   const isNumber = !isNaN(sample.value);
-  const followsNaN = previousTime != summary.lastTime && !isNaN(summary.last);
+  const endsGap = rule.aggregator == Aggregator.Twa && isNumber && summary.count == 0 && !isNaN(summary.last);
+  if (endsGap && !endGap(samples, rule, destination, sample)) return false;
   const start = rule.buckets().startOf(sample.time);
   if (start != rule.start) {
     const isWritten = rule.start < start && summary.isUsedBy(rule.aggregator);
@@ -92,10 +93,33 @@ function append(samples: Samples, rule: Rule, destination: usize, previousTime: 
     rule.start = start;
     summary.open(start);
   }
-  // The line from the previous number is known only now, and it begins in a closed bucket.
-  const endsGap = rule.aggregator == Aggregator.Twa && isNumber && followsNaN && summary.count == 0;
   addToOpenBucket(rule, sample);
-  return !endsGap || refresh(samples, rule, destination, sample.time, sample.time);
+  return true;
+}
+
+/**
+ * Extends the line in the closed bucket of the previous number, now that a run of NaN has ended. The samples of that
+ * bucket may have expired, so its area comes from its result, which is the mean up to that number.
+ */
+function endGap(samples: Samples, rule: Rule, destination: usize, next: Sample): bool {
+  const summary = changetype<Summary>(CLOSED_SUMMARY);
+  copySummary(summary, rule.summary());
+  const start = rule.buckets().startOf(summary.lastTime);
+  const results = recordOf<Series>(destination).samples;
+  const known = results.at(start);
+  // A crafted payload can put the previous number after the last sample.
+  if (known == null || summary.lastTime >= next.time) return true;
+  const mean = known.value;
+  let from = rule.closedLineFrom;
+  // A file from RedisTimeSeries lacks the time. Only the first bucket's line begins after the start.
+  if (from < start || from > summary.lastTime) {
+    const isFirst = results.chunk(0).firstTime == start && start >= samples.minTime();
+    from = isFirst ? min(samples.from(start, true)!.time, summary.lastTime) : start;
+  }
+  summary.count = 1;
+  summary.lineFrom = from;
+  summary.area = mean * <f64>(summary.lastTime - from);
+  return write(rule, summary, destination, start, next);
 }
 
 /** True if `beforeLast` gives the same result as `refresh`. A replica that has loaded the rule lacks `beforeLast`. */
@@ -123,6 +147,7 @@ function correct(samples: Samples, rule: Rule, destination: usize, time: u64, co
 function addToOpenBucket(rule: Rule, sample: Sample): void {
   copySummary(rule.beforeLast(), rule.summary());
   rule.summary().add(sample.time, sample.value, rule.aggregator == Aggregator.Twa);
+  if (rule.summary().count > 0) rule.closedLineFrom = 0;
 }
 
 function copySummary(to: Summary, from: Summary): void {
@@ -198,6 +223,7 @@ function summarize(samples: Samples, rule: Rule, summary: Summary, start: u64, e
 
 function write(rule: Rule, summary: Summary, destination: usize, start: u64, next: Sample | null): bool {
   const series = recordOf<Series>(destination);
+  if (next == null) rule.closedLineFrom = summary.lineFrom;
   if (start < series.samples.minTime()) return true;
   const value = summary.valueOf(rule.aggregator, rule.buckets().endOf(start), next);
   return putSample(series, start, value) && Journal.notify(EVENT_TS_ADD_DEST, destination);

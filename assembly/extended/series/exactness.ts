@@ -84,7 +84,9 @@ function canRecompute(source: Series, rule: Rule, time: u64): bool {
   const hasSamples = isIntact(source, rule, start);
   if (hasSamples && rule.buckets().endOf(time) > source.samples.chunk(0).firstTime) return true;
   const results = resultsOf(source, rule);
-  if (results == null || (start < results.minTime() && rule.aggregator != Aggregator.Twa)) return true;
+  if (results == null) return true;
+  // A plain chunk can record `keptFrom` only if no sample precedes it (form.ts).
+  if (start < results.minTime() && rule.aggregator != Aggregator.Twa) return time >= source.samples.keptFrom;
   // A result that precedes all samples shows a loss that a loaded series does not remember.
   return hasSamples && results.at(start) == null;
 }
@@ -95,23 +97,11 @@ function isIntact(source: Series, rule: Rule, start: u64): bool {
   if (start < max(samples.minTime(), samples.keptFrom)) return false;
   if (rule.aggregator != Aggregator.Twa) return true;
   // The bucket of the previous number is computed again too, and its line begins at a still earlier number.
-  const hasAllSamples = hasFirstSample(source, rule);
+  const hasAllSamples = samples.keptFrom == 0 && samples.chunk(0).firstTime >= samples.minTime();
   const before = samples.numberBefore(start);
   if (before == null) return hasAllSamples;
   const beforeStart = rule.buckets().startOf(before.time);
   return hasAllSamples ? beforeStart >= samples.minTime() : samples.numberBefore(beforeStart) != null;
-}
-
-/** Returns true if none of the rule's samples has expired. For a loaded series, only the destination can show that. */
-function hasFirstSample(source: Series, rule: Rule): bool {
-  const samples = source.samples;
-  const firstTime = samples.chunk(0).firstTime;
-  if (samples.keptFrom == 0) return firstTime >= samples.minTime();
-  const start = rule.buckets().startOf(firstTime);
-  if (start < max(samples.minTime(), samples.keptFrom)) return false;
-  const results = resultsOf(source, rule);
-  if (results == null || results.retention != 0 || results.keptFrom != 0) return false;
-  return results.length == 0 || results.chunk(0).firstTime >= start;
 }
 
 /** Returns the samples of the destination, or null if the rule has ended. */

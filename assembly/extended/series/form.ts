@@ -8,6 +8,14 @@
 //   end
 //
 // A layout has one letter for each field: `u` is an integer, `d` a double and `s` a string.
+//
+// The form has no field for `Samples.keptFrom`, so the first chunk carries it in a way that RedisTimeSeries tolerates:
+//
+//   compressed   `FirstTime` minus `keptFrom` is in the upper halves of `Leading` and `Trailing`, of which it reads 8 bits
+//   plain        `keptFrom` replaces `FirstTime`, which it uses only as a lower bound. An empty chunk has the negated
+//                time, because RedisTimeSeries leaves an arbitrary time there.
+//
+// A file from RedisTimeSeries therefore gives the time of the first sample, which is the safe assumption.
 import { Aggregator } from "./summary";
 
 export const RDB_VERSION: u32 = 9;
@@ -57,6 +65,7 @@ export const enum TwaField {
   PreviousValue,
   BucketStart,
   BucketEnd,
+  /** `Rule.closedLineFrom` if the bucket has no number. RedisTimeSeries overwrites it at the first one. */
   FirstTime,
   LastTime,
   IsFirstBucket,

@@ -51,7 +51,7 @@ export function loadField(series: Series, cursor: Cursor): i32 {
   else if (cursor.section == Section.Labels) status = loadLabel(series, cursor);
   else if (Field.isText())
     status = adoptChunk(series, changetype<Chunk>(series.draft), Field.text, Field.textLength);
-  else status = statusOf(loadChunkField(changetype<Chunk>(series.draft), series.isPlain, cursor.field));
+  else status = statusOf(loadChunkField(series, cursor.field));
   cursor.advance(layout.length);
   return status;
 }
@@ -141,7 +141,7 @@ function loadRule(series: Series, cursor: Cursor): i32 {
   const rule = load<Rule>(cell);
   const layout = stateLayoutOf(rule.aggregator);
   if (!hasType(layout, field - RULE.length)) return RDB_PAYLOAD_DAMAGED;
-  if (rule.aggregator == Aggregator.Twa) loadTwa(rule.summary(), field - RULE.length, rule.start);
+  if (rule.aggregator == Aggregator.Twa) loadTwa(rule, field - RULE.length);
   else loadState(rule.summary(), field - RULE.length, rule.aggregator);
   cursor.advance(RULE.length + layout.length);
   return 0;
@@ -188,19 +188,24 @@ function loadState(summary: Summary, field: i32, aggregator: Aggregator): void {
   }
 }
 
-function loadTwa(summary: Summary, field: TwaField, start: u64): void {
+function loadTwa(rule: Rule, field: TwaField): void {
+  const summary = rule.summary();
+  if (field == TwaField.FirstTime && summary.count == 0) rule.closedLineFrom = Field.integer;
   if (field == TwaField.Area) summary.area = Field.double;
   else if (field == TwaField.PreviousTime) summary.lastTime = Field.integer;
   else if (field == TwaField.PreviousValue) summary.last = Field.double;
-  else if (field == TwaField.FirstTime) summary.lineFrom = summary.count == 0 ? start : Field.integer;
+  else if (field == TwaField.FirstTime) summary.lineFrom = summary.count == 0 ? rule.start : Field.integer;
   else if (field == TwaField.IsFirstBucket && Field.integer != 0 && summary.count == 0)
     summary.setPrevious(null);
   else if (field == TwaField.Steps && summary.count != 0) summary.count = <f64>Field.integer;
 }
 
 /** Notes the fields that `adoptChunk` needs. It derives the others from the data. */
-function loadChunkField(draft: Chunk, isPlain: bool, field: i32): bool {
+function loadChunkField(series: Series, field: i32): bool {
+  const draft = changetype<Chunk>(series.draft);
+  const isPlain = series.isPlain;
   const value = Field.integer;
+  if (series.samples.length == 0) loadKeptFrom(series.samples, isPlain, field);
   if (field == (isPlain ? PlainField.Count : ChunkField.Count)) {
     draft.count = <u32>value;
     draft.usedBits = <u32>value * SAMPLE_BYTES * 8;
@@ -214,12 +219,20 @@ function loadChunkField(draft: Chunk, isPlain: bool, field: i32): bool {
   return field != ChunkField.UsedBits || value <= MAX_COMPRESSED_SAMPLES * MAX_SAMPLE_BITS;
 }
 
+function loadKeptFrom(samples: Samples, isPlain: bool, field: i32): void {
+  if (field == (isPlain ? PlainField.FirstTime : ChunkField.FirstTime)) samples.keptFrom = Field.integer;
+  else if (field == ChunkField.Leading) samples.keptFrom -= (Field.integer >> 32) << 32;
+  else if (field == ChunkField.Trailing) samples.keptFrom -= Field.integer >> 32;
+}
+
 function finish(series: Series, cursor: Cursor): i32 {
   if (!Field.isEnd()) return RDB_PAYLOAD_DAMAGED;
   free(series.draft);
   series.draft = 0;
   const samples = series.samples;
-  if (samples.length > 0) samples.keptFrom = min(samples.minTime(), samples.chunk(0).firstTime);
   if (!cursor.keepsLinks) series.dropLinks();
+  if (series.isPlain && samples.length == 0) samples.keptFrom = max(-(<i64>samples.keptFrom), 0);
+  // A later rule has no results that include the freed samples.
+  if (series.rules == null) samples.keptFrom = min(samples.keptFrom, samples.minTime());
   return 0;
 }

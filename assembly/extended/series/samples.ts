@@ -16,7 +16,7 @@ export class Samples extends Block {
   count: u64;
   /** A sample expires when the last one is more than this much newer. 0 means never. */
   retention: u64;
-  /** The samples before this time may have expired and been freed. The RDB form lacks it (load.ts). */
+  /** The samples before this time may have expired and been freed. */
   keptFrom: u64;
   first: u32;
   length: u32;

@@ -38,8 +38,7 @@ export function saveField(series: Series, cursor: Cursor): void {
   const index = count - cursor.itemsLeft;
   if (cursor.section == Section.Labels) saveLabel(series, cursor);
   else if (cursor.section == Section.Rules) saveRule(series, index, cursor);
-  else
-    saveChunk(series.samples.length == 0 ? EMPTY_CHUNK : series.samples.chunk(index), series.isPlain, cursor);
+  else saveChunk(series, index, cursor);
 }
 
 /** Labels are counted only once, because `saveLabel` needs no index. */
@@ -124,29 +123,35 @@ function saveTwa(rule: Rule, field: TwaField): void {
   else if (field == TwaField.PreviousValue) Field.setDouble(isNaN(summary.last) ? 0 : summary.last);
   else if (field == TwaField.BucketStart) Field.setInteger(start);
   else if (field == TwaField.BucketEnd) Field.setInteger(rule.buckets().endOf(start));
-  else if (field == TwaField.FirstTime) Field.setInteger(summary.count == 0 ? start : summary.lineFrom);
+  else if (field == TwaField.FirstTime)
+    Field.setInteger(summary.count == 0 ? rule.closedLineFrom : summary.lineFrom);
   else if (field == TwaField.IsFirstBucket) Field.setInteger(u64(isNaN(summary.last)));
   else Field.setInteger(field == TwaField.Steps ? <u64>summary.count : 0);
 }
 
-function saveChunk(chunk: Chunk, isPlain: bool, cursor: Cursor): void {
+function saveChunk(series: Series, index: u32, cursor: Cursor): void {
+  const isPlain = series.isPlain;
+  const chunk = series.samples.length == 0 ? EMPTY_CHUNK : series.samples.chunk(index);
+  const keptFrom = index == 0 ? series.samples.keptFrom : chunk.firstTime;
   // RedisTimeSeries reads whole 64-bit words, and needs one even for a single sample.
   const bytes = chunk.count == 0 ? MIN_CHUNK_SIZE : max(((chunk.usedBits + 63) >> 6) << 3, 8);
   const layout = isPlain ? PLAIN_CHUNK : COMPRESSED_CHUNK;
   if (cursor.field == layout.length - 1) Field.setText(chunk.data(), bytes);
   else
     Field.setInteger(
-      isPlain ? plainFieldOf(chunk, cursor.field, bytes) : fieldOf(chunk, cursor.field, bytes),
+      isPlain
+        ? plainFieldOf(chunk, cursor.field, bytes, keptFrom)
+        : fieldOf(chunk, cursor.field, bytes, keptFrom),
     );
   cursor.advance(layout.length);
 }
 
-function plainFieldOf(chunk: Chunk, field: PlainField, bytes: u32): u64 {
-  if (field == PlainField.FirstTime) return chunk.firstTime;
+function plainFieldOf(chunk: Chunk, field: PlainField, bytes: u32, keptFrom: u64): u64 {
+  if (field == PlainField.FirstTime) return chunk.count == 0 ? -keptFrom : min(keptFrom, chunk.firstTime);
   return field == PlainField.Count ? chunk.count : bytes;
 }
 
-function fieldOf(chunk: Chunk, field: ChunkField, bytes: u32): u64 {
+function fieldOf(chunk: Chunk, field: ChunkField, bytes: u32, keptFrom: u64): u64 {
   if (field == ChunkField.Bytes) return bytes;
   if (field == ChunkField.Count) return chunk.count;
   if (field == ChunkField.UsedBits) return chunk.usedBits;
@@ -155,6 +160,8 @@ function fieldOf(chunk: Chunk, field: ChunkField, bytes: u32): u64 {
   if (field == ChunkField.LastTime) return chunk.lastTime;
   if (field == ChunkField.LastStep) return chunk.lastStep;
   if (field == ChunkField.LastValue) return reinterpret<u64>(chunk.lastValue);
-  if (chunk.count == 0) return NO_WINDOW;
-  return field == ChunkField.Leading ? chunk.leading : chunk.trailing;
+  const distance = chunk.firstTime - keptFrom;
+  const half = field == ChunkField.Leading ? distance >> 32 : distance;
+  if (chunk.count == 0) return (half << 32) | NO_WINDOW;
+  return (half << 32) | (field == ChunkField.Leading ? chunk.leading : chunk.trailing);
 }

@@ -57,6 +57,8 @@ export class Rule extends Block {
   alignment: u64;
   /** The start of the open bucket, which has the source's last sample. NO_BUCKET before the rule's first sample. */
   start: u64;
+  /** Under `twa`, while the open bucket has only NaN: `lineFrom` of the last number's bucket. Otherwise 0. */
+  closedLineFrom: u64;
   /** True if the summary is known to cover all samples of the open bucket. Only then is `beforeLast` valid. */
   isComplete: bool;
 

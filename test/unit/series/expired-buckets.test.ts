@@ -8,6 +8,7 @@ import { SeriesEngine } from "../../support/series/engine.ts";
 import { aggregate, type Sample } from "../../support/series/model.ts";
 
 const REFUSAL = /^-ERR TSDB: .*retention/;
+const ENCODINGS = ["COMPRESSED", "UNCOMPRESSED"];
 
 const engine = new SeriesEngine();
 
@@ -16,9 +17,9 @@ const setRetention = (retentionMs: number): void =>
   engine.store.alter(engine.entry("k"), { retentionMs: BigInt(retentionMs) });
 
 /** Gives "k" a rule with buckets of 1000, and the value 10 at every tenth time up to `lastTime`. */
-function fill(aggregator: Aggregator, lastTime: number): void {
+function fill(aggregator: Aggregator, lastTime: number, encoding = "UNCOMPRESSED"): void {
   engine.must("FLUSHALL");
-  engine.create("k", "RETENTION 50 CHUNK_SIZE 48 UNCOMPRESSED");
+  engine.create("k", `RETENTION 50 CHUNK_SIZE 48 ${encoding}`);
   engine.create("d");
   engine.link("k", "d", aggregator, 1000);
   for (let time = 0; time <= lastTime; time += 10) engine.must("TS.MADD", "k", time, 10);
@@ -35,10 +36,10 @@ test("a destination has the aggregates of all accepted changes, whatever the sou
     for (let run = 0; run < repetitions(150, 5000); run++) {
       const aggregator = AGGREGATORS[run % AGGREGATORS.length]!;
       const buckets = { aggregator, size: random.pick([7, 40]), alignment: random.below(50) };
-      const nanChance = aggregator === "twa" ? 0 : 0.1;
+      const nanChance = random.pick([0, 0.1, 0.8]);
       const retentionMs = random.pick([5, 30, 100]);
       engine.must("FLUSHALL");
-      engine.create("k", `RETENTION ${retentionMs} CHUNK_SIZE 48 UNCOMPRESSED`);
+      engine.create("k", `RETENTION ${retentionMs} CHUNK_SIZE 48 ${random.pick(ENCODINGS)}`);
       engine.create("d");
       engine.link("k", "d", aggregator, buckets.size, buckets.alignment);
       const all = new Map<number, number>();
@@ -52,7 +53,12 @@ test("a destination has the aggregates of all accepted changes, whatever the sou
       for (let step = 0; step < 100; step++) {
         const last = Math.max(0, ...all.keys());
         const earlier = Math.max(0, last - random.below(random.pick([3, 30, 150])));
-        if (random.chance(0.02)) {
+        if (random.chance(0.1)) {
+          const digest = engine.digest("k");
+          history.push("reload");
+          reload();
+          expect(engine.digest("k")).toEqual(digest);
+        } else if (random.chance(0.02)) {
           const changed = random.pick([0, 5, 30, 100]);
           history.push(`retention ${changed}`);
           setRetention(changed);
@@ -114,6 +120,53 @@ test.each([false, true])("a longer retention does not hide the loss of samples (
   expectRefused("TS.DEL", "k", 1500, "+");
 });
 
+test.each(ENCODINGS)("a payload records the loss that a longer retention would hide (%s)", (encoding) => {
+  fill("avg", 9990, encoding);
+  setRetention(0);
+  reload();
+  const oldest = engine.range("k")[0]![0]!;
+  expect(oldest % 1000).toBeGreaterThan(0);
+  expectRefused("TS.MADD", "k", oldest + 1, 1);
+  expectRefused("TS.DEL", "k", oldest, oldest);
+  expect(engine.reply("TS.MADD", "k", 10_010, 1, "k", 10_000, 3)).toEqual([10_010, 10_000]);
+});
+
+test.each(ENCODINGS)("a payload records that no sample has expired (%s)", (encoding) => {
+  fill("avg", -1, encoding);
+  setRetention(0);
+  engine.must("TS.MADD", "k", 1500, 1, "k", 2000, 1);
+  reload();
+  expect(engine.reply("TS.MADD", "k", 1400, 3, "k", 10, 5)).toEqual([1400, 10]);
+  expect(engine.range("d")).toEqual([
+    [0, 5],
+    [1000, 2],
+  ]);
+});
+
+test("a sample before the freed ones is refused, also if its result would expire at once", () => {
+  fill("sum", 2990);
+  setRetention(0);
+  engine.store.alter(engine.entry("d"), { retentionMs: 1n });
+  expectRefused("TS.MADD", "k", 5, 1);
+});
+
+test.each([
+  [0, false],
+  [0, true],
+  [400, false],
+  [400, true],
+])("a twa line from %p continues across NaN that outlasts the retention (loaded: %p)", (from, isLoaded) => {
+  fill("twa", -1);
+  engine.must("TS.MADD", "k", 1000 + from, 2, "k", 1500, 8);
+  for (let time = 1510; time < 3500; time += 10) engine.must("TS.MADD", "k", time, "NaN");
+  if (isLoaded) reload();
+  engine.must("TS.MADD", "k", 3500, 28, "k", 4000, 28);
+  expect(engine.range("d")).toEqual([
+    [1000, (5 * (500 - from) + 10.5 * 500) / (1000 - from)],
+    [3000, 26.75],
+  ]);
+});
+
 test("a series whose samples were all deleted accepts late samples again", () => {
   fill("avg", 2990);
   setRetention(0);
@@ -122,14 +175,20 @@ test("a series whose samples were all deleted accepts late samples again", () =>
   expect(engine.range("d", "- + LATEST")).toEqual([[0, 2]]);
 });
 
-test("a series that a deletion has emptied does not overwrite the results of its expired samples", () => {
-  fill("sum", 990);
-  for (let time = 5000; time < 5500; time += 10) engine.must("TS.MADD", "k", time, 1);
-  setRetention(0);
-  engine.must("TS.DEL", "k", 4000, "+");
-  expectRefused("TS.MADD", "k", 995, 1);
-  expect(engine.reply("TS.MADD", "k", 1000, 1)).toEqual([1000]);
-});
+test.each(ENCODINGS)(
+  "an emptied series does not overwrite the results of its expired samples (%s)",
+  (encoding) => {
+    fill("sum", -1, encoding);
+    for (let time = 0; time < 1000; time += 10) engine.must("TS.MADD", "k", time, Math.sin(time));
+    for (let time = 5000; time < 5500; time += 10) engine.must("TS.MADD", "k", time, Math.sin(time));
+    setRetention(0);
+    engine.must("TS.DEL", "k", 4000, "+");
+    expectRefused("TS.MADD", "k", 995, 1);
+    reload();
+    expectRefused("TS.MADD", "k", 995, 1);
+    expect(engine.reply("TS.MADD", "k", 1000, 1)).toEqual([1000]);
+  },
+);
 
 test("a late sample is refused if its twa neighbor starts before the retention", () => {
   fill("twa", -1);
@@ -137,7 +196,7 @@ test("a late sample is refused if its twa neighbor starts before the retention",
   expectRefused("TS.MADD", "k", 1010, 7);
 });
 
-test("a loaded series accepts a late sample in its first twa buckets, unless an earlier result shows a loss", () => {
+test("a loaded series accepts a late sample in its first twa buckets, unless samples have expired", () => {
   fill("twa", -1);
   setRetention(5000);
   engine.must("TS.MADD", "k", 10_000, 2, "k", 11_000, 2);
@@ -158,3 +217,25 @@ test("a bucket whose only NaN is replaced has no countnan result", () => {
   engine.must("TS.MADD", "k", 990, "NaN", "k", 1000, 1, "k", 990, 1);
   expect(engine.range("d")).toEqual([]);
 });
+
+// Each payload has a twa rule, and the samples 2 at 1400, 8 at 1500 and NaN at 2000.
+test.each([
+  [
+    "COMPRESSED",
+    "B4FNIMH5Ng8QCQUBawIAAjACAgJH0AQAAAAAAAD4fwIDAgICAAIABAAAAAAAAAAAAgACAQUBZAJD6AIAAg0CR9ACAAQAAAAAAAAAAAJF3AQAAAAAAAAgQAJH0AJLuAJH0AJF3AIAAgACAAIBAggCAwJAQAKBQAAAAAAAAAACRXgCR9ACQfQCgX/4AAAAAAAAAgICMwUII1sBDzILZf8ACgDvVDFjSygg7w==",
+  ],
+  [
+    "UNCOMPRESSED",
+    "B4FNIMH5Ng8QCQUBawIAAjACAQJH0AQAAAAAAAD4fwIDAgICAAIABAAAAAAAAAAAAgACAQUBZAJD6AIAAg0CR9ACAAQAAAAAAAAAAAJF3AQAAAAAAAAgQAJH0AJLuAJH0AJF3AIAAgACAAIBAkV4AgMCMAXDGDACeAUA4AMAAUDc4AQPAyBA0AfgAx4B+H8ACgAKS+XGAwFtDA==",
+  ],
+])(
+  "a payload that records no expiry protects its oldest bucket, and continues its line (%s)",
+  (_, payload) => {
+    fill("twa", -1);
+    engine.must("RESTORE", "k", 0, Buffer.from(payload, "base64"), "REPLACE");
+    engine.must("TS.MADD", "d", 1000, 5);
+    expectRefused("TS.MADD", "k", 1450, 1);
+    engine.must("TS.MADD", "k", 3500, 28);
+    expect(engine.range("d")).toEqual([[1000, 5750 / 600]]);
+  },
+);
