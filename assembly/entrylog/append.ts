@@ -24,6 +24,7 @@ import {
 } from "./entrypack";
 import { insertId } from "./idchange";
 import { ID_BYTES, IdCell, addWeight, endCell, findId, isIdBefore } from "./idtree";
+import { dropDeletedTail } from "./remove";
 import { Stream } from "./stream";
 
 /** Maximum size in bytes of a stream listpack, and therefore of an entry. */
@@ -39,7 +40,7 @@ const MAX_PREALLOCATED_BYTES: u32 = 4096;
  */
 export function appendEntry(stream: usize, ms: u64, seq: u64, first: u32, fields: u32, bytes: u32): bool {
   const index = Stream.index(stream);
-  // A new entry normally goes after the last listpack's entries. But after XSETID has lowered the last ID,
+  // A new entry normally goes after the last listpack's entries. But in an unordered stream from a file,
   // the new ID may equal the ID of a deleted entry that was the first in its listpack. The index still lists
   // that listpack under this ID and cannot contain an ID twice, so append to that listpack instead.
   const same: usize = Stream.isUnordered(stream) ? findId(index, ms, seq) : 0;
@@ -194,9 +195,12 @@ function writeEntry(
 
 /**
  * Sets the stream's last ID (XSETID). Lowering the ID marks the stream as unordered, because a new entry may
- * then have a smaller ID than a deleted entry that is still in a listpack.
+ * then reuse the ID of a deleted entry.
  */
 export function resetLastId(stream: usize, ms: u64, seq: u64): void {
-  if (isIdBefore(ms, seq, Stream.lastMs(stream), Stream.lastSeq(stream))) Stream.setUnordered(stream);
+  if (isIdBefore(ms, seq, Stream.lastMs(stream), Stream.lastSeq(stream))) {
+    Stream.setUnordered(stream);
+    dropDeletedTail(stream);
+  }
   Stream.setLast(stream, ms, seq);
 }

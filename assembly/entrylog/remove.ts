@@ -4,18 +4,21 @@
 // The entries are stored in a sequence of listpacks. The stream's index is a B+tree that maps the first ID of
 // each listpack to its address and its number of live entries (its "weight"). Whole listpacks are dropped
 // where possible. Otherwise, an entry is only flagged as deleted.
+import { Listpack, replaceBytes } from "../formats/listpack";
 import { free } from "../heap/heap";
 import {
   Found,
   beginAll,
+  beginPack,
   foundMasterMs,
   foundMasterSeq,
   includeDeleted,
   nextEntry,
+  nextInPack,
   readLastEntry,
   seekEntry,
 } from "./cursor";
-import { DELETED, countDeleted, flagDeleted } from "./entrypack";
+import { DELETED, EntryPack, changeInteger, countDeleted, flagDeleted } from "./entrypack";
 import { dropAll, dropBefore, removeCell } from "./idchange";
 import {
   ID_BYTES,
@@ -57,6 +60,33 @@ export function accountDeleted(stream: usize, ms: u64, seq: u64, count: u32, dro
   if (!dropsEmpty || IdCell.weight(cell) != 0) return countDeleted(lp, count);
   free(lp);
   removeCell(index);
+}
+
+/**
+ * Erases the deleted entries after the newest live entry. If smaller IDs followed them, the order of the entries and
+ * the result of a trim would depend on the listpack boundaries, which may differ on a replica or after a restart.
+ */
+export function dropDeletedTail(stream: usize): void {
+  const index = Stream.index(stream);
+  let cell = endCell(index, false);
+  for (; cell != 0 && IdCell.weight(cell) == 0; cell = endCell(index, false)) {
+    free(load<u32>(cell, ID_BYTES));
+    removeCell(index);
+  }
+  if (cell == 0) return;
+  const lp = <usize>load<u32>(cell, ID_BYTES);
+  let tailAt: usize = 0;
+  let count: u32 = 0;
+  beginPack(stream, cell);
+  for (includeDeleted(); nextInPack();) {
+    if ((load<u8>(Found.flagsAt) & (<u8>DELETED)) == 0) count = 0;
+    else if (count++ == 0) tailAt = Found.flagsAt;
+  }
+  if (count == 0) return;
+  let elements = 0;
+  for (let at = tailAt; !Listpack.isEnd(at); at = Listpack.next(at)) elements++;
+  replaceBytes(lp, tailAt, <u32>(Listpack.end(lp) - tailAt), 0, -elements);
+  changeInteger(lp, EntryPack.deletedAt(lp), EntryPack.deleted(lp) - count);
 }
 
 /** Recomputes the stream's first ID from its entries. */

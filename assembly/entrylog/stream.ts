@@ -7,7 +7,7 @@
 //     | last ID, 16 bytes | first ID, 16 bytes | greatest ID deleted by XDEL, 16 bytes | entries added u64 |
 //
 //     index:      maps the first ID of each listpack to its address and its number of live entries
-//     unordered:  1 if an entry may follow a deleted entry with a greater ID (XSETID can lower the last ID)
+//     unordered:  1 if the last ID was lowered (XSETID), or if a loaded entry follows a deleted one with a greater ID
 //     plan:       the number of the trim plan (stream/trimplan.ts) that was begun after the last write, or 0
 //     idempotence: the address of the state of idempotent producers (producers.ts), or 0
 //

@@ -2,6 +2,7 @@
 // that reads one part of the stream (see the constants below) at a time into the value under construction
 // (../builder.ts). A part is consumed completely or not at all. The machine's state is stored in the load
 // state of ../load.ts.
+import { resetLastId } from "../../entrylog/append";
 import { assignSerial, enqueue, findQueued } from "../../entrylog/claimorder";
 import {
   EntryPack,
@@ -251,8 +252,7 @@ function readHead(state: usize, stream: usize, type: u32, isKept: bool): bool {
   if (!isKept) return true;
   const lastMs = load<u64>(METADATA, 8);
   const lastSeq = load<u64>(METADATA, 16);
-  if (isIdBefore(lastMs, lastSeq, Stream.lastMs(stream), Stream.lastSeq(stream))) Stream.setUnordered(stream);
-  Stream.setLast(stream, lastMs, lastSeq);
+  resetLastId(stream, lastMs, lastSeq);
   if (type == RDB_TYPE_STREAM) {
     Stream.setAdded(stream, length);
     updateFirstId(stream);
