@@ -23,7 +23,7 @@ import { areRunsValid, estimateRegisters, estimateSparse } from "./estimate";
 import { Hll, REGISTER_COUNT, checkHll } from "./format";
 import { elementIndex, elementRank, hashElement } from "./hash";
 import { REGISTERS, mergeDense, raiseDense } from "./registers";
-import { CORRUPT, DRAFT, Draft, TOO_DENSE, mergeSparse, raiseSparse } from "./sparse";
+import { CORRUPT, DRAFT, Draft, MAX_SPARSE_BYTES, TOO_DENSE, mergeSparse, raiseSparse } from "./sparse";
 
 /** Recent estimates, by the hash of the whole value: | hash u64 | estimate u64 |. */
 const RECENT_COUNT: u32 = 1024;
@@ -70,8 +70,11 @@ function raiseDraft(): i32 {
   Draft.rewind();
   const raised = raiseSparse(elementIndex, elementRank);
   if (raised != TOO_DENSE) return raised;
-  if (!Draft.makeDense()) return CORRUPT;
-  return i32(raiseDense(DRAFT, elementIndex, elementRank));
+  if (Draft.makeDense()) return i32(raiseDense(DRAFT, elementIndex, elementRank));
+  // Only the conversion validates all runs. If the request has succeeded before, the value stayed sparse under a
+  // higher hll-sparse-max-bytes.
+  Draft.rewind();
+  return isReplayed() && raiseSparse(elementIndex, elementRank, MAX_SPARSE_BYTES) == 1 ? 1 : CORRUPT;
 }
 
 /**

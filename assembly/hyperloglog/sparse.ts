@@ -12,7 +12,7 @@ import { DENSE_BYTES, HLL_HEAD, Hll, REGISTER_COUNT } from "./format";
 import { REGISTERS, packDense } from "./registers";
 
 /** Maximum size of a valid sparse HyperLogLog: the header plus two bytes per register. */
-const MAX_SPARSE_BYTES: u32 = HLL_HEAD + REGISTER_COUNT * 2;
+export const MAX_SPARSE_BYTES: u32 = HLL_HEAD + REGISTER_COUNT * 2;
 export const DRAFT: usize = memory.data(32800);
 let length: u32 = 0;
 
@@ -149,9 +149,14 @@ export function mergeSparse(hll: usize, bytes: u32): bool {
 /**
  * Sets a register of the sparse draft to the value `rank`, if `rank` is higher than the register's current
  * value. The caller must use ascending indexes, or call `Draft.rewind` between calls.
+ * @param maxBytes the size up to which the draft may grow
  * @returns 1 if the register changed, 0 if not, TOO_DENSE or CORRUPT
  */
-export function raiseSparse(index: u32, rank: u32): i32 {
+export function raiseSparse(
+  index: u32,
+  rank: u32,
+  maxBytes: u32 = load<u32>(STATE_HLL_SPARSE_MAX_BYTES),
+): i32 {
   if (rank > MAX_SPARSE_RANK) return TOO_DENSE;
   const end = DRAFT + length;
   let at = seekAt;
@@ -175,7 +180,8 @@ export function raiseSparse(index: u32, rank: u32): i32 {
   if (at >= end) return CORRUPT;
   const oldRank = Run.rank(at);
   if (oldRank >= rank) return 0;
-  if (!replaceRun(at, end, oldRank, index - first, rank, first + count - 1 - index)) return TOO_DENSE;
+  if (!replaceRun(at, end, oldRank, index - first, rank, first + count - 1 - index, maxBytes))
+    return TOO_DENSE;
   joinRuns(before == 0 ? DRAFT + HLL_HEAD : before);
   return 1;
 }
@@ -184,14 +190,22 @@ const PARTS: usize = memory.data(8);
 
 /**
  * Splits a run into `low` unchanged registers, one register with value `rank`, and `high` unchanged
- * registers. Returns false if the result would exceed hll-sparse-max-bytes.
+ * registers. Returns false if the result would exceed `maxBytes`, or if a corrupt value would outgrow the draft.
  */
-function replaceRun(at: usize, end: usize, oldRank: u32, low: u32, rank: u32, high: u32): bool {
+function replaceRun(
+  at: usize,
+  end: usize,
+  oldRank: u32,
+  low: u32,
+  rank: u32,
+  high: u32,
+  maxBytes: u32,
+): bool {
   const next = Run.next(at);
   const parts = writeRun(writeRun(writeRun(PARTS, oldRank, low), rank, 1), oldRank, high);
   const size = parts - PARTS;
   const grown = <i32>size - <i32>(next - at);
-  if (grown > 0 && length + grown > load<u32>(STATE_HLL_SPARSE_MAX_BYTES)) return false;
+  if (grown > 0 && length + grown > min(maxBytes, MAX_SPARSE_BYTES)) return false;
   if (next < end) memory.copy(at + size, next, end - next);
   memory.copy(at, PARTS, size);
   length += grown;
