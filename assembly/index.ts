@@ -81,7 +81,7 @@ export { databaseTableStats, heapStats, stringSpareBytes, valueTableStats } from
 export { frameMoving, nextMoving, packMoving, skipMoving, rewindMoving } from "./rdb/movingkeys";
 export { dropMoved, markMoving, collectMoving, walkMoving } from "./rdb/movingkeys";
 export { closeMoving, isMoving } from "./keyspace/movinglist";
-export { freezeSlot, hasTransfers, unfreezeSlots } from "./keyspace/transfers";
+export { freezeSlot, unfreezeSlots } from "./keyspace/transfers";
 // RDB serialisation
 export { equal as equalBytes } from "./base/bytes";
 export { xxh3 } from "./base/xxh3";
@@ -114,7 +114,7 @@ export { decr, decrby, incr, incrby, incrbyfloat } from "./string/counters";
 export { checkRoomForPairs, del, exists, mget, mset, msetnx, touch } from "./string/manykeys";
 export { getbit, setbit } from "./bitmap/bits";
 export { bitcount, bitpos } from "./bitmap/range";
-export { bitop, storeBitop } from "./bitmap/operation";
+export { bitop, hasHllSource, storeBitop } from "./bitmap/operation";
 export { bitfield, bitfieldRo } from "./bitmap/field";
 export { pfadd, pfcount, pfmerge } from "./hyperloglog/commands";
 export { pfdebug, pfselftest } from "./hyperloglog/debug";

@@ -11,6 +11,7 @@ import {
 import { Args } from "../wire/args";
 import { DIGITS, createZeros, extendString } from "../keyspace/stringvalue";
 import { Entry, isString, stringBytes, stringLength } from "../table/entry";
+import { recordHllBytes } from "../hyperloglog/propagate";
 import { Events } from "../keyspace/events";
 import { lookupRead, lookupWrite } from "../keyspace/expiry";
 import { parse, parsedInteger } from "../base/integers";
@@ -58,6 +59,8 @@ export function setbit(): i32 {
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const found = lookupWrite(Args.slot(), Args.ptr(1), Args.length(1));
   if (found != 0 && !isString(found)) return REFUSED_WRONG_TYPE;
+  const recorded = recordHllBytes(found);
+  if (recorded < 0) return recorded;
   const byte = <u32>(bitOffset >> 3);
   const hasGrown = found == 0 || byte >= stringLength(found);
   const entry = growToByte(found, byte);
@@ -70,7 +73,7 @@ export function setbit(): i32 {
   if (!hasGrown && old == bit) return 0;
   store<u8>(at, (currentByte & ~(1 << shift)) | (bit << shift));
   Events.changed(EVENT_SETBIT, Args.ptr(1), Args.length(1));
-  return 1;
+  return recorded + 1;
 }
 
 /**

@@ -17,6 +17,7 @@ import {
 import { Args, isWord } from "../wire/args";
 import { DIGITS } from "../keyspace/stringvalue";
 import { Entry, isString, stringBytes, stringLength } from "../table/entry";
+import { recordHllBytes } from "../hyperloglog/propagate";
 import { Events } from "../keyspace/events";
 import { lookupRead, lookupWrite } from "../keyspace/expiry";
 import { INVALID_OFFSET, parseBitOffset, growToByte } from "./bits";
@@ -129,6 +130,8 @@ function readFields(replies: u32): i32 {
 function changeFields(replies: u32, lastByte: u32): i32 {
   const found = lookupWrite(Args.slot(), Args.ptr(1), Args.length(1));
   if (found != 0 && !isString(found)) return REFUSED_WRONG_TYPE;
+  const recorded = recordHllBytes(found);
+  if (recorded < 0) return recorded;
   const hasGrown = found == 0 || lastByte >= stringLength(found);
   const entry = growToByte(found, lastByte);
   if (entry == 0) return REFUSED_OUT_OF_MEMORY;
@@ -154,7 +157,7 @@ function changeFields(replies: u32, lastByte: u32): i32 {
   if (changes > 0) Events.changed(EVENT_SETBIT, Args.ptr(1), Args.length(1));
   // As in Redis, growing the string without changing a field fires no event. The command must still be
   // propagated, so it counts as one change.
-  return changes == 0 && hasGrown ? 1 : changes;
+  return changes == 0 && !hasGrown ? 0 : recorded + max(changes, 1);
 }
 
 /** The result of `computeNewValue`. */

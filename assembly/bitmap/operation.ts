@@ -14,6 +14,7 @@ import {
 import { Args, isWord } from "../wire/args";
 import { slotOf } from "../base/crc16";
 import { Entry, createEntry, isString, stringBytes, stringLength } from "../table/entry";
+import { isHll } from "../hyperloglog/propagate";
 import { Events } from "../keyspace/events";
 import { lookupRead, lookupWrite } from "../keyspace/expiry";
 import { alloc, free } from "../heap/heap";
@@ -30,8 +31,8 @@ let resultLength: u32 = 0;
 export function bitop(): i32 {
   const operation = operationAt(1);
   if (operation == UNKNOWN) return REFUSED_SYNTAX;
-  // The operations of Redis 8 are propagated in another form.
-  if (operation > NOT) return LEFT_TO_HANDLER;
+  // The handler propagates these requests in another form.
+  if (operation > NOT || hasHllSource()) return LEFT_TO_HANDLER;
   const changes = storeBitop();
   if (changes >= 0) replyInteger(resultLength);
   return changes;
@@ -52,6 +53,13 @@ export function storeBitop(): i32 {
   const done = length < 0 ? REFUSED_WRONG_TYPE : storeCombined(operation, sources, count, <u32>length);
   free(sources);
   return done;
+}
+
+/** Returns true if a source of the current BITOP request is a HyperLogLog. */
+export function hasHllSource(): bool {
+  for (let i: u32 = 3; i < Args.count(); i++)
+    if (isHll(find(slotOf(Args.ptr(i), Args.length(i)), Args.ptr(i), Args.length(i)))) return true;
+  return false;
 }
 
 function operationAt(index: u32): u32 {

@@ -11,6 +11,7 @@ import {
 } from "../abi";
 import { Args } from "../wire/args";
 import { Entry, isString, stringBytes, stringLength } from "../table/entry";
+import { recordHllBytes } from "../hyperloglog/propagate";
 import { Events } from "../keyspace/events";
 import { lookupRead, lookupWrite } from "../keyspace/expiry";
 import { parse, parsedInteger } from "../base/integers";
@@ -33,12 +34,14 @@ export function append(): i32 {
   if (!isString(entry)) return REFUSED_WRONG_TYPE;
   const oldLength = stringLength(entry);
   if (<u64>oldLength + <u64>length > load<u32>(STATE_STRING_MAX)) return REFUSED_STRING_TOO_LONG;
+  const recorded = recordHllBytes(entry);
+  if (recorded < 0) return recorded;
   const longer = extendString(slot, entry, oldLength + length);
   if (longer == 0) return REFUSED_OUT_OF_MEMORY;
   memory.copy(Entry.value(longer) + oldLength, Args.ptr(2), length);
   Events.changed(EVENT_APPEND, Args.ptr(1), Args.length(1));
   replyInteger(oldLength + length);
-  return 1;
+  return recorded + 1;
 }
 
 /** SETRANGE key offset value */
@@ -56,6 +59,8 @@ export function setrange(): i32 {
     return 0;
   }
   if (<u64>offset + <u64>length > load<u32>(STATE_STRING_MAX)) return REFUSED_STRING_TOO_LONG;
+  const recorded = recordHllBytes(entry);
+  if (recorded < 0) return recorded;
   const end = <u32>offset + length;
   if (entry == 0) entry = createZeros(slot, Args.ptr(1), Args.length(1), end);
   else entry = extendString(slot, entry, end);
@@ -63,7 +68,7 @@ export function setrange(): i32 {
   memory.copy(Entry.value(entry) + <u32>offset, Args.ptr(3), length);
   Events.changed(EVENT_SETRANGE, Args.ptr(1), Args.length(1));
   replyInteger(Entry.valueLength(entry));
-  return 1;
+  return recorded + 1;
 }
 
 /** GETRANGE key start end, and SUBSTR */

@@ -1,5 +1,6 @@
 // BITOP DIFF, DIFF1, ANDOR and ONE. The engine computes the result. Only Redis 8 has these operations, so
-// this handler propagates commands that every replica can apply.
+// this handler propagates commands that every replica can apply. It also runs any operation on a HyperLogLog, and
+// propagates the result, because a replica may have that source in another encoding.
 import type { Args } from "../../engine/args.ts";
 import { LOOKUP_PEEK } from "../../engine/keys.ts";
 import { bitopNeedsTwoSources } from "../../resp/errors.ts";
@@ -26,12 +27,12 @@ export function bitop(ctx: Context, args: Args, reply: Reply): void {
   const steps = STEPS[operation];
   const sourceCount = args.count - 3;
   if (steps !== undefined && sourceCount < 2) throw bitopNeedsTwoSources(operation);
+  const isRepeatable = sourceCount <= MAX_PROPAGATED_SOURCES && !keys.values.hasHllSource();
   if (!keys.values.storeBitop()) return reply.integer(0);
   const destination = args.at(2);
   const first = args.at(3);
   const result = keys.string(destination, LOOKUP_PEEK);
-  const hasEquivalent =
-    steps !== undefined && sourceCount <= MAX_PROPAGATED_SOURCES && !keys.values.areEqual(destination, first);
+  const hasEquivalent = steps !== undefined && isRepeatable && !keys.values.areEqual(destination, first);
   if (result === undefined) ctx.propagate("DEL", destination);
   else if (!hasEquivalent || result.length <= SMALL_RESULT_BYTES) ctx.propagate("SET", destination, result);
   else {

@@ -83,12 +83,7 @@ function byNumber(
   };
 }
 
-function byText(
-  ctx: Context,
-  { by, isStored }: SortOrder,
-  elements: Elements,
-  onUnportable: OnUnportable,
-): Comparison {
+function byText(ctx: Context, { by, isStored }: SortOrder, elements: Elements): Comparison {
   const part = isStored ? (bytes: Uint8Array): Uint8Array => bytes : untilZero;
   if (by === undefined) return (a, b) => elements.compare(a, b, !isStored);
   const weights = Array.from({ length: elements.count }, (_, i) => {
@@ -98,13 +93,9 @@ function byText(
   return (a, b) => {
     const [x, y] = [weights[a], weights[b]];
     // Elements without a weight come first.
-    const result =
-      x === undefined || y === undefined
-        ? Number(y === undefined) - Number(x === undefined)
-        : Buffer.compare(x, y);
-    // The order of equal weights depends on the sorting algorithm, and on the iteration order of a set.
-    if (result === 0) onUnportable();
-    return result;
+    return x === undefined || y === undefined
+      ? Number(y === undefined) - Number(x === undefined)
+      : Buffer.compare(x, y);
   };
 }
 

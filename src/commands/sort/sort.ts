@@ -22,8 +22,9 @@ export function sort(ctx: Context, args: Args, reply: Reply, canStore: boolean):
     if (ctx.server.requiresSameSlot && !isReplayed && !isAllowedInCluster(ctx, args, index))
       throw option === "BY" ? SORT_BY_IN_CLUSTER : SORT_GET_IN_CLUSTER;
     if (isFirst && !canReadAllKeys(ctx, args)) throw sortPatternDenied(option);
-    // A replica treats expired data as alive until the master has propagated its deletion.
-    if (ctx.server.requiresSameSlot || ctx.keys.expiry.mayHideExpired) isPortable = false;
+    // A replica may read other values: it treats expired data as alive, and may encode a HyperLogLog differently.
+    // The order of equal weights also depends on the sorting algorithm, and on the iteration order of a set.
+    isPortable = false;
   });
   const key = args.at(1);
   const { type, count } = ctx.keys.values.collection(key);

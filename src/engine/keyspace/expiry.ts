@@ -43,11 +43,6 @@ export class Expiry {
     return false;
   }
 
-  /** True if a lookup on a master may hide expired data without deleting it: a hash field, or a key in transfer. */
-  get mayHideExpired(): boolean {
-    return this.hasExpiringFields || this.memory.wasm.hasTransfers() !== 0;
-  }
-
   /** Deletes up to `budget` expired hash fields in any database. Returns true if more may be due. */
   expireFields(budget: number): boolean {
     return this.memory.wasm.expireFieldsCycle(budget) !== 0;

@@ -37,6 +37,11 @@ export class Values {
     return orThrow(this.memory.wasm.storeBitop()) !== 0;
   }
 
+  /** Returns true if a source of the current BITOP request is a HyperLogLog. */
+  hasHllSource(): boolean {
+    return this.memory.wasm.hasHllSource() !== 0;
+  }
+
   areEqual(a: Slice, b: Slice): boolean {
     return a.length === b.length && this.memory.wasm.equalBytes(a.ptr, b.ptr, a.length) !== 0;
   }
