@@ -252,7 +252,7 @@ scenario("a late sample is refused only if a rule would need expired samples for
     ["TS.ADD k 1000 1", "1000"],
     [
       "TS.ADD k 995 7",
-      "-ERR TSDB: a compaction rule cannot apply this change, because samples that its bucket needs have expired: give the series a longer retention for its future buckets",
+      "-ERR TSDB: a compaction rule cannot apply this change, because samples that its bucket needs may have expired: give the series a longer retention for its future buckets",
     ],
     ["TS.RANGE sum - +", ""],
   ]);

@@ -7,7 +7,7 @@ export const EXPIRED_TIME = "ERR TSDB: Timestamp is older than retention";
 export const EXPIRED_BUCKET =
   "ERR TSDB: When a series has compactions, deleting samples or compaction buckets beyond the series retention period is not possible";
 export const INEXACT_BUCKET =
-  "ERR TSDB: a compaction rule cannot apply this change, because samples that its bucket needs have expired: give the series a longer retention for its future buckets";
+  "ERR TSDB: a compaction rule cannot apply this change, because samples that its bucket needs may have expired: give the series a longer retention for its future buckets";
 export const DUPLICATE =
   "ERR TSDB: Error at upsert, update is not supported when DUPLICATE_POLICY is set to BLOCK mode, or either current or new value is NaN and DUPLICATE_POLICY is MAX/MIN/SUM";
 export const CROSS_SLOT_RULE =
