@@ -90,10 +90,11 @@ function deliverBatch(head: u32): void {
   const createdBefore = consumersCreated;
   const consumer = consumerFor(group, groupAt + 1, keyAt);
   assert(consumer != 0, "out of memory creating a consumer despite the earlier check");
-  if (consumersCreated != createdBefore && (ReadOptions.isNoAck || (isCompat8() && !delivers)))
+  if (consumersCreated != createdBefore && (ReadOptions.isNoAck || !delivers))
     propagateCreateConsumer(keyAt, groupAt, groupAt + 1);
-  if (delivers || !isCompat8()) changedKeys++;
-  if (isHistory) return deliverHistory(group, consumer, head + 1, end);
+  const hasRedelivered = isHistory && deliverHistory(keyAt, group, consumer, head + 1, end);
+  if (delivers || hasRedelivered || !isCompat8()) changedKeys++;
+  if (isHistory) return;
   for (let i = head + 1; i < end; i++) {
     const isNew = i >= firstNew;
     if (isNew) advanceGroup(openedStream, group, IdList.ms(i), IdList.seq(i));
@@ -104,15 +105,22 @@ function deliverBatch(head: u32): void {
     Consumer.setActiveAt(consumer, nowMs());
     propagateClaim(keyAt, groupAt, group, cell);
   }
-  // XCLAIM carries the last delivered ID but not entries-read, which Redis 7.0 propagates only for NOACK.
-  if (firstNew != end && (ReadOptions.isNoAck || isCompat8())) propagateSetId(keyAt, groupAt, group);
+  // XCLAIM carries the last delivered ID but not entries-read.
+  if (firstNew != end) propagateSetId(keyAt, groupAt, group);
 }
 
-/** Updates the delivery time and count of each ID whose entry exists. As in Redis, this is not propagated. */
-function deliverHistory(group: usize, consumer: usize, from: u32, end: u32): void {
+/**
+ * Updates the delivery time and count of each ID whose entry exists. Returns true if there was one. Redis does not
+ * propagate this, so after its restart another consumer can claim an entry that has just been delivered again.
+ */
+function deliverHistory(keyAt: u32, group: usize, consumer: usize, from: u32, end: u32): bool {
+  let hasDelivered = false;
   for (let i = from; i < end; i++) {
-    const ms = IdList.ms(i);
-    const seq = IdList.seq(i);
-    if (seekEntry(openedStream, ms, seq)) countDelivery(group, assign(group, consumer, ms, seq, nowMs()));
+    if (!seekEntry(openedStream, IdList.ms(i), IdList.seq(i))) continue;
+    const cell = assign(group, consumer, IdList.ms(i), IdList.seq(i), nowMs());
+    countDelivery(group, cell);
+    propagateClaim(keyAt, ReadOptions.groupAt, group, cell);
+    hasDelivered = true;
   }
+  return hasDelivered;
 }

@@ -272,11 +272,6 @@ export const DIFFERENCES = {
       v8: "runs the whole request again",
     },
     {
-      what: "Replication of `XREADGROUP`",
-      v7: "without `entries-read`",
-      v8: "with `entries-read`",
-    },
-    {
       what: "The RDB version of files and payloads with consumers",
       v7: "10",
       v8: "11, which stores active times",

@@ -28,7 +28,6 @@ const startOurs = (mode: string): Promise<Server> =>
 const NOT_COMPARABLE = [
   /^(SELECT|SWAPDB|CONFIG|DEBUG) /i,
   /^B[LRZ]| BLOCK /i,
-  /^XREADGROUP (?!.* STREAMS (\S+ >|\S+ \S+ > >)$)/is, // no server propagates a read of the history
   /BYLEX/i, // unspecified if the scores differ
   /^PF.*\{m\}/is, // other commands corrupt these HyperLogLogs
 ];
@@ -38,6 +37,7 @@ const NEEDS_FIELD_EXPIRY = [/^H(P?EXPIRE|[GS]ETEX)/i];
 
 /** Requests that Redis or Valkey does not replicate correctly, even to its own replicas. */
 const MISREPLICATED_BY_PEERS = [
+  /^XREADGROUP (?!.* STREAMS (\S+ >|\S+ \S+ > >)$)/is, // a read of the history is not propagated
   /^BITFIELD .* FAIL /is, // a failed write grows the string, but is not propagated
   / IF(EQ|NE) GET\b/i, // the operand is removed together with the GET option
   /^MSETEX (?=.* XX).*XAT \d{1,7}\b/is, // a repeated key expires at once, and its DEL makes XX fail

@@ -9,7 +9,7 @@ import type { Client } from "../../support/client.ts";
 import { type Random, seeded } from "../../support/random.ts";
 import { repetitions } from "../../support/repetitions.ts";
 import { attachReplica, untilCaughtUp } from "../../support/replication/replication.ts";
-import type { Argument, Plain } from "../../support/resp.ts";
+import type { Argument } from "../../support/resp.ts";
 import { startSlotmesh } from "../../support/servers.ts";
 
 const scope = fileScope();
@@ -39,16 +39,8 @@ test("a change at run time applies to open connections, stored scores, scripts a
   }
 });
 
-/**
- * CONFIG is not propagated, and only database 0 is compared. As in Redis, reading a consumer's history
- * increments delivery counts on the master only.
- */
-function isComparable(args: readonly Argument[]): boolean {
-  const [name, ...words] = args.map((arg) => String(arg).toUpperCase());
-  if (name !== "XREADGROUP") return name !== "CONFIG" && name !== "SELECT";
-  const keysAndIds = words.slice(words.indexOf("STREAMS") + 1);
-  return keysAndIds.slice(keysAndIds.length / 2).every((id) => id === ">");
-}
+/** CONFIG is not propagated, and only database 0 is compared. */
+const isComparable = ([name]: readonly Argument[]): boolean => !/^(CONFIG|SELECT)$/i.test(String(name));
 
 function randomRequests(random: Random): (readonly Argument[])[] {
   return Array.from({ length: STEPS_PER_ROUND }, () =>
@@ -56,23 +48,12 @@ function randomRequests(random: Random): (readonly Argument[])[] {
   ).flatMap((step) => (!isProbe(step) && isComparable(step.args) ? [step.args] : []));
 }
 
-/** Redis 7.0 propagates neither a group's read counter nor every consumer without pending entries. */
-function propagatedBy70(info: Plain): Plain {
-  if (!Array.isArray(info)) return info;
-  return info
-    .filter((_, i) => !["entries-read", "lag", "consumers"].includes(info[i - 1]))
-    .map(propagatedBy70);
-}
-
 /** Returns the values and exact expiry times of a node that runs under `version`, read in one notation. */
-async function dataOf(client: Client, version: string, written: string): Promise<string[]> {
+async function dataOf(client: Client, version: string): Promise<string[]> {
   await setVersion(client, "7.0");
   const state = await stateOf(client, "redis");
   await setVersion(client, version);
-  const lines = [...state].map(([key, { type, content, expiriesMs }]) => {
-    const value = type === "stream" && written === "7.0" ? propagatedBy70(JSON.parse(content)) : content;
-    return `${key} ${String(value)} ${expiriesMs.join()}`;
-  });
+  const lines = [...state].map(([key, { content, expiriesMs }]) => `${key} ${content} ${expiriesMs.join()}`);
   return lines.toSorted();
 }
 
@@ -93,12 +74,30 @@ test.each([
     for (let round = 0; round < repetitions(1, 30); round++) {
       void (await master.pipeline(randomRequests(random))); // random requests may fail
       await untilCaughtUp(master, replica);
-      expected = await dataOf(master, written, written);
-      expect(await dataOf(replica, replayed, written)).toEqual(expected);
+      expected = await dataOf(master, written);
+      expect(await dataOf(replica, replayed)).toEqual(expected);
     }
     expect(await master.text("INFO", "stats")).toContain("sync_full:1\r\n");
     await setVersion(master, replayed);
     await master.ok("DEBUG", "LOADAOF");
-    expect(await dataOf(master, replayed, written)).toEqual(expected);
+    expect(await dataOf(master, replayed)).toEqual(expected);
   }),
 );
+
+test("the AOF has a group's lag, its consumers and the deliveries of a history read", async () => {
+  const server = await startSlotmesh(scope, { ...STANDALONE, appendonly: "yes" });
+  const client = await server.connect();
+  await client.mustAll([
+    ...[1, 2, 3].map((id) => ["XADD", "s", id, "f", "v"]),
+    ["XGROUP", "CREATE", "s", "g", 0],
+    ["XREADGROUP", "GROUP", "g", "ann", "COUNT", 2, "STREAMS", "s", ">"],
+    ["XREADGROUP", "GROUP", "g", "ann", "STREAMS", "s", 0],
+    ["XREADGROUP", "GROUP", "g", "bob", "STREAMS", "s", 0],
+  ]);
+  const groups = await client.must("XINFO", "GROUPS", "s");
+  await client.ok("DEBUG", "LOADAOF");
+  expect(await client.must("XINFO", "GROUPS", "s")).toEqual(groups);
+  expect(await client.must("XPENDING", "s", "g", "-", "+", 9)).toEqual(
+    ["1-0", "2-0"].map((id) => [id, "ann", expect.any(Number), 2]),
+  );
+});
