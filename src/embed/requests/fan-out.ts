@@ -4,7 +4,7 @@ import { bitmapsEqual, countSlots, emptyBitmap, slotRanges, unionOf } from "../.
 import { isReplica } from "../../cluster/node.ts";
 import { coversKeyspace } from "../../commands/row.ts";
 import type { Row } from "../../commands/table.ts";
-import { pause } from "../../io/clock.ts";
+import { monotonicMs, pause } from "../../io/clock.ts";
 import { type FanOut, fanOutOf, isAdditive } from "../../proxy/routing/tips.ts";
 import { byteText } from "../../resp/byte-text.ts";
 import { encodeRequest } from "../../resp/encode.ts";
@@ -39,12 +39,15 @@ export async function runWithoutKeys(
 ): Promise<CommandReply> {
   if (request.row === undefined || !coversKeyspace(request.row.command)) return await runOnce(request, nodes);
   const countsKeys = isAdditive(fanOutOf(request.row.command)?.merge);
+  // Listing a large slot makes each attempt slow.
+  const endMs = monotonicMs() + MAX_ATTEMPTS * RETRY_MS;
   for (let attempt = 1; attempt <= MAX_ATTEMPTS; attempt++) {
     const masters = shardMastersOf(nodes);
     // The last attempt returns the error of a master that is still recovering.
     const mustWait = attempt < MAX_ATTEMPTS && masters.some(({ isRecovering }) => isRecovering);
     const repeatedSlot = countsKeys ? findRepeatedSlot(masters) : undefined;
-    if (repeatedSlot !== undefined && attempt === MAX_ATTEMPTS) throw repeatedKey(repeatedSlot);
+    if (repeatedSlot !== undefined && (attempt === MAX_ATTEMPTS || monotonicMs() >= endMs))
+      throw repeatedKey(repeatedSlot);
     const isCurrent = mustWait || repeatedSlot !== undefined ? undefined : takeCensus(masters);
     const reply = isCurrent && (await runOnce(request, nodes));
     if (isCurrent?.()) return reply!;
@@ -70,7 +73,13 @@ function findRepeatedSlot(masters: readonly EmbeddedNode[]): number | undefined 
 function keysInSlot({ latest }: EmbeddedNode, slot: number): Set<string> {
   const { keys, memory } = latest.layers.base;
   const names = new Set<string>();
-  keys.slots.keysInSlot(slot, Infinity, (key) => names.add(byteText(memory.copy(key))));
+  const selected = memory.database; // may be a pinned database
+  memory.database = 0;
+  try {
+    keys.slots.keysInSlot(slot, Infinity, (key) => names.add(byteText(memory.copy(key))));
+  } finally {
+    memory.database = selected;
+  }
   return names;
 }
 

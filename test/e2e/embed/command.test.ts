@@ -1,6 +1,9 @@
 // Tests `command()` of a server, a cluster, a Sentinel set and their nodes.
-import { afterAll, beforeAll, beforeEach, describe, expect, test } from "bun:test";
+import { afterAll, beforeAll, beforeEach, describe, expect, spyOn, test } from "bun:test";
 import { type EmbeddedCluster, startCluster, startSentinels, startServer } from "../../../src/embed/index.ts";
+import { Slots } from "../../../src/engine/keyspace/slots.ts";
+import { blockMs } from "../../../src/io/clock.ts";
+import { Client } from "../../support/client.ts";
 import { PENDING_STREAM } from "../../support/deferred.ts";
 import { eventually } from "../../support/eventually.ts";
 import { forceFailover } from "../../support/replication/sentinels.ts";
@@ -188,6 +191,26 @@ describe("a cluster", () => {
     const replies = Promise.all([cluster.command("DBSIZE"), cluster.command("KEYS", "*")]);
     await source.command("MIGRATE", target.host, target.port, "a", 0, 60_000, "REPLACE");
     expect(await replies).toEqual([1, ["a"]]);
+  });
+
+  test("DBSIZE fails after seconds if a large slot has a repeated key, whatever database is selected", async () => {
+    await using own = await startCluster({ replicas: 0, config: { "cluster-pinned-databases": "yes" } });
+    const [source, target] = [own.ownerOf("a"), own.ownerOf("b")];
+    const slot = (await own.command("CLUSTER", "KEYSLOT", "a")) as number;
+    await own.command("SET", "a", 1);
+    await target.command("CLUSTER", "SETSLOT", slot, "IMPORTING", source.id);
+    await source.command("CLUSTER", "SETSLOT", slot, "MIGRATING", target.id);
+    await source.command("MIGRATE", target.host, target.port, "a", 0, 60_000, "COPY");
+    const client = await Client.open(target.port); // closes when the cluster stops
+    await client.must("SELECT", 1);
+    await client.must("PING");
+    const { keysInSlot } = Slots.prototype;
+    using listings = spyOn(Slots.prototype, "keysInSlot").mockImplementation(function (this: Slots, ...args) {
+      blockMs(50);
+      keysInSlot.apply(this, args);
+    });
+    await expect(own.command("DBSIZE")).rejects.toThrow("Two masters have the same key");
+    expect(listings.mock.calls.length).toBeLessThan(100);
   });
 
   test("runs a script once, whatever error it returns", async () => {
