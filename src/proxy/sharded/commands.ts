@@ -1,17 +1,20 @@
 // The commands on a sharded database that are not routed by their keys.
 import type { Row } from "../../commands/table.ts";
+import { encodeRequest } from "../../resp/encode.ts";
 import { ACL_NOT_SUPPORTED } from "../connection/access/authentication.ts";
 import { CONNECTION_COMMANDS, QUEUED_FOR_SHARD } from "../connection/commands.ts";
 import { SUBSCRIPTION_COMMANDS, topicsOf } from "../connection/subscriptions.ts";
 import { cannotQueue } from "../connection/transaction.ts";
 import type { RoutedCommands } from "../routing/commands.ts";
 import type { Merge } from "../routing/merge.ts";
+import { wordsOf } from "../routing/request-table.ts";
 import type { PublishRequest } from "../upstream/pubsub/hub.ts";
 import { TOPIC_KINDS, VERBS } from "../upstream/pubsub/subscriber-link.ts";
 import { rewriting } from "../upstream/rewriting.ts";
 import { sendToAllShards } from "./fan-out.ts";
 import { info } from "./info.ts";
 import { askAllNodes, configGet, PUBSUB_QUERIES, replyLater } from "./merged-commands.ts";
+import { needsChecks } from "./partial-answers.ts";
 import { randomKey } from "./random-key.ts";
 import { scan } from "./scanning.ts";
 import { select } from "./selecting.ts";
@@ -46,6 +49,17 @@ const loadScript: ShardedHandler = (session, args, row) => {
   partialAnswers.inspect(args.latin1(2), commands.table);
   onAllShards("any")(session, args, row);
 };
+
+/** Reports a script as missing if the proxy would reply NOSCRIPT for it: libraries load only the missing ones. */
+const findScripts = outsideTransaction(({ router }, args, row) => {
+  const { pool, set } = router;
+  const isHidden = (at: number): boolean =>
+    pool.partialAnswers.needsSource(args.latin1(at).toLowerCase()) &&
+    needsChecks(set) &&
+    set.shards.some((shard) => !router.sharedLinkTo(shard).checksScripts);
+  const words = wordsOf(args).map((word, at) => (at >= 2 && isHidden(at) ? "" : word));
+  sendToAllShards(router, row, "every", true, encodeRequest(words));
+});
 
 /** Ignores `read_from`. A cursor starts again on each other node, so a scan that alternates would never end. */
 const scanMembers: ShardedHandler = ({ client, router, transaction }, _args, row) =>
@@ -90,7 +104,7 @@ const HANDLERS: ReadonlyMap<string, ShardedHandler> = new Map<string, ShardedHan
   ["publish", publish("channel")],
   ["spublish", publish("shard")],
   ["script|load", loadScript],
-  ["script|exists", onAllShards("every")],
+  ["script|exists", findScripts],
   ["script|show", onAllShards("first success")],
   ["watch", ({ transaction }, _args, row) => transaction.watch(row)],
 ]);

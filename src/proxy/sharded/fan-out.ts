@@ -120,8 +120,13 @@ export function sendToAnyNode(router: ShardRouter, row: Row): void {
 }
 
 /** @param skipsUnreachable ignore failed shards unless all fail; only for merges that ignore the order */
-export function sendToAllShards(router: ShardRouter, row: Row, merge: Merge, skipsUnreachable = false): void {
-  const bytes = router.client.request();
+export function sendToAllShards(
+  router: ShardRouter,
+  row: Row,
+  merge: Merge,
+  skipsUnreachable = false,
+  bytes = router.client.request(),
+): void {
   const scripts = router.observeScripts(row);
   const pendingReply = router.client.replies.reserve();
   router.withAllShards((all) => {

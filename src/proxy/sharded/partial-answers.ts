@@ -9,6 +9,7 @@ import type { Links, ShardSet } from "../upstream/shard-set.ts";
 import { callsOf, keyOf, type ScriptCalls } from "./script-source.ts";
 import { hasUnconfinedPatterns } from "./sort-patterns.ts";
 
+/** The limit for the scripts that have been loaded or named by SHA1, and again for the others. */
 const MAX_DIGESTS = 10_000;
 const FOREIGN_KEY = new ReplyError(
   "ERR a script runs on one shard, and this one uses a key of another: pass each key in KEYS with a common hash tag, or set 'refuse_partial: false'",
@@ -22,40 +23,66 @@ interface RequestRouter {
   crossSlotError(subject: string): ReplyError;
 }
 
+export const needsChecks = ({ shards }: ShardSet): boolean =>
+  shards.length !== 1 && shards[0]!.sharding !== "unchecked";
+
+/**
+ * The results of `callsOf` by SHA1. At the limit, the least recently used half is dropped. A single Map would have to
+ * delete and insert an entry at each use, which takes time proportional to its size.
+ */
+class RecentCalls {
+  #newer = new Map<string, ScriptCalls>();
+  #older = new Map<string, ScriptCalls>();
+  /** True once a script with a call that can need another shard has been dropped. */
+  hasDropped = false;
+
+  get(name: string): ScriptCalls | undefined {
+    const older = this.#newer.has(name) ? undefined : this.#older.get(name);
+    if (older !== undefined) this.set(name, older);
+    return this.#newer.get(name);
+  }
+
+  set(name: string, calls: ScriptCalls): void {
+    this.#older.delete(name);
+    if (this.#newer.size >= MAX_DIGESTS / 2) {
+      for (const { keyspaceCall, keyExpressions } of this.#older.values())
+        this.hasDropped ||= keyspaceCall !== undefined || keyExpressions.length > 0;
+      this.#older = this.#newer;
+      this.#newer = new Map();
+    }
+    this.#newer.set(name, calls);
+  }
+}
+
 export class PartialAnswers {
-  /** The result of `callsOf` by SHA1, least recently used first. */
-  readonly #calls = new Map<string, ScriptCalls>();
-  /** True once `#calls` has dropped a script with such calls. An unknown script must then be sent again. */
-  #hasDroppedCalls = false;
+  /** These are separate, so that an application that generates scripts for EVAL does not displace the others. */
+  readonly #named = new RecentCalls();
+  readonly #evaluated = new RecentCalls();
   /** For a postponed request: why its shard was unreachable. */
   readonly #failures = new WeakMap<ProxyClient, ReplyError>();
 
   /** Remembers a script for EVALSHA. Returns its calls that can need another shard. */
-  inspect(source: string, table: CommandTable): ScriptCalls {
+  inspect(source: string, table: CommandTable, scripts = this.#named): ScriptCalls {
     const calls = callsOf(source, table);
-    this.#remember(digest("sha1", bytesOf(source)), calls);
+    scripts.set(digest("sha1", bytesOf(source)), calls);
     return calls;
-  }
-
-  #remember(name: string, calls: ScriptCalls): void {
-    this.#calls.delete(name);
-    this.#calls.set(name, calls);
-    if (this.#calls.size <= MAX_DIGESTS) return;
-    const [oldest, { keyspaceCall, keyExpressions }] = this.#calls.entries().next().value!;
-    this.#calls.delete(oldest);
-    this.#hasDroppedCalls ||= keyspaceCall !== undefined || keyExpressions.length > 0;
   }
 
   #recall(name: string): ScriptCalls | undefined {
-    const calls = this.#calls.get(name);
-    if (calls !== undefined) this.#remember(name, calls);
+    const calls = this.#named.get(name) ?? this.#evaluated.get(name);
+    if (calls !== undefined) this.#named.set(name, calls);
     return calls;
+  }
+
+  /** True if the client must send the script again, because the proxy may have dropped the result of its check. */
+  needsSource(name: string): boolean {
+    return (this.#named.hasDropped || this.#evaluated.hasDropped) && this.#recall(name) === undefined;
   }
 
   /** Checks the current request. Returns false if it was postponed. Throws a ReplyError to refuse it. */
   admit(router: RequestRouter, row: Row, partition: number): boolean {
     const { client, links, pool, set } = router;
-    if (set.shards.length === 1 || set.shards[0]!.sharding === "unchecked") return true;
+    if (!needsChecks(set)) return true;
     if (hasUnconfinedPatterns(set, pool.args, row, partition))
       throw router.crossSlotError("the key of SORT and the keys of its patterns");
     const link = links.writes[partition]!;
@@ -79,11 +106,10 @@ export class PartialAnswers {
     // The nodes of every cluster refuse the keys of other shards.
     const isIndependent = set.slots === undefined;
     if (runs === undefined || (!isIndependent && args.number(2) !== 0)) return undefined;
+    const text = runs === "script" ? args.latin1(1) : args.latin1(1).toLowerCase();
     const calls =
-      runs === "script"
-        ? this.inspect(args.latin1(1), commands.table)
-        : this.#recall(args.latin1(1).toLowerCase());
-    if (calls === undefined) return runs === "digest" && this.#hasDroppedCalls ? NO_SCRIPT : undefined;
+      runs === "script" ? this.inspect(text, commands.table, this.#evaluated) : this.#recall(text);
+    if (calls === undefined) return runs === "digest" && this.needsSource(text) ? NO_SCRIPT : undefined;
     const { keyspaceCall: name, keyExpressions } = calls;
     if (name !== undefined && args.number(2) === 0)
       return new ReplyError(

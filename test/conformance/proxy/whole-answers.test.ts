@@ -159,6 +159,18 @@ test("in front of Redis, no number of other scripts lets EVALSHA escape the chec
   expect(await own.ask("EVALSHA", await own.text("SCRIPT", "LOAD", "return 7"), 0)).toBe(7);
 });
 
+test("in front of Redis, generated scripts displace no loaded script, and SCRIPT EXISTS agrees with EVALSHA", async () => {
+  const own = await (await startInProcessProxy(scope, { servers: serverLines(shards) })).connect();
+  const loaded = await own.text("SCRIPT", "LOAD", "return 8");
+  const foreign = await client.text("SCRIPT", "LOAD", "return 9");
+  await Promise.all(
+    Array.from({ length: 10_002 }, (_, i) => own.ask("EVAL", `return redis.call('get', 'k${i}')`, 0)),
+  );
+  expect(await own.ask("EVALSHA", loaded, 0)).toBe(8);
+  expect(await own.ask("EVALSHA", foreign, 0)).toStartWith("-NOSCRIPT");
+  expect(await own.ask("SCRIPT", "EXISTS", foreign, loaded.toUpperCase())).toEqual([0, 1]);
+});
+
 test("a script that the proxy would refuse gets the error of an unreachable shard", async () => {
   const servers = (await freePorts(2)).map((port) => `127.0.0.1:${port}:1`);
   const own = await (await startInProcessProxy(scope, { servers })).connect();
