@@ -62,7 +62,10 @@ async function findKeyWithoutSource(
   return unmatched.values().next().value;
 }
 
-/** Visits the arguments of each command with this name after the time of `--until`, up to any damage, which `checkLaterImports` reports. */
+/**
+ * Visits the arguments of each command with this name after the time of `--until`. Stops at any damage, which
+ * `checkLaterImports` reports.
+ */
 async function eachLaterCommand(
   { afterUntil, aof: { files } }: AofHistory,
   name: string,
