@@ -67,7 +67,7 @@ function readProfile(name: string): Profile {
     const [key = "", bytes = "", ...more] = splitWords(line) ?? [];
     const value = toUnicode(bytes);
     if (!NAMES.includes(key) || value === "" || more.length > 0)
-      throw invalid(`a line of a profile has one value after one of ${NAMES.join(", ")}`);
+      throw invalid(`expected a setting and one value. The settings are ${NAMES.join(", ")}`);
     if (key === "tls" && value !== "yes" && value !== "no") throw invalid("tls must be yes or no");
     if (key === "address" && !/^[\w.:%[\]-]+:\d+$/.test(value)) throw invalid("an address must be host:port");
     if (key === "address") addresses.push(parseAddress(value, ""));

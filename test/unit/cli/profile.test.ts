@@ -130,8 +130,8 @@ test.each([
 });
 
 test.each([
-  ["secret", "line 1: a line of a profile"],
-  ["user a\npass two secret", "line 2: a line of a profile"],
+  ["secret", "line 1: expected a setting and one value"],
+  ["user a\npass two secret", "line 2: expected a setting and one value"],
   ['pass "secret', "line 1"],
   ["address redis://:secret@a:1", "must be host:port"],
   ["tls secret", "yes or no"],
