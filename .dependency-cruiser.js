@@ -8,7 +8,7 @@ const LAYERS = {
     search series settings sentinel introspection lifecycle`,
   "src/proxy": "routing config upstream connection sharded pinned",
   assembly: `base heap wire formats table tree quicklist entrylog kinds rows vector keyspace eviction prefetch
-    pipeline keys string bitmap hyperloglog list hash set zset geo stream calls rdb extended search host debug lua`,
+    pipeline keys hyperloglog string bitmap list hash set zset geo stream calls rdb extended search host debug lua`,
 };
 
 const forbid = (name, from, to) => ({ name, severity: "error", from, to });
