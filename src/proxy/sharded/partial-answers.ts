@@ -5,6 +5,7 @@ import { digest } from "../../io/hash.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { NO_SCRIPT, ReplyError } from "../../resp/errors.ts";
 import type { ClientPool, ProxyClient } from "../connection/client.ts";
+import { RecentValues } from "../upstream/recent-values.ts";
 import type { Links, ShardSet } from "../upstream/shard-set.ts";
 import { callsOf, keyOf, type ScriptCalls } from "./script-source.ts";
 import { hasUnconfinedPatterns } from "./sort-patterns.ts";
@@ -26,40 +27,24 @@ interface RequestRouter {
 export const needsChecks = ({ shards }: ShardSet): boolean =>
   shards.length !== 1 && shards[0]!.sharding !== "unchecked";
 
-/**
- * The results of `callsOf` by SHA1. At the limit, the least recently used half is dropped. A single Map would have to
- * delete and insert an entry at each use, which takes time proportional to its size.
- */
-class RecentCalls {
-  #newer = new Map<string, ScriptCalls>();
-  #older = new Map<string, ScriptCalls>();
-  /** True once a script with a call that can need another shard has been dropped. */
-  hasDropped = false;
-
-  get(name: string): ScriptCalls | undefined {
-    const older = this.#newer.has(name) ? undefined : this.#older.get(name);
-    if (older !== undefined) this.set(name, older);
-    return this.#newer.get(name);
-  }
-
-  set(name: string, calls: ScriptCalls): void {
-    this.#older.delete(name);
-    if (this.#newer.size >= MAX_DIGESTS / 2) {
-      for (const { keyspaceCall, keyExpressions } of this.#older.values())
-        this.hasDropped ||= keyspaceCall !== undefined || keyExpressions.length > 0;
-      this.#older = this.#newer;
-      this.#newer = new Map();
-    }
-    this.#newer.set(name, calls);
-  }
-}
-
 export class PartialAnswers {
   /** These are separate, so that an application that generates scripts for EVAL does not displace the others. */
-  readonly #named = new RecentCalls();
-  readonly #evaluated = new RecentCalls();
+  readonly #named = this.#createCache();
+  readonly #evaluated = this.#createCache();
+  /** True once a script with a call that can need another shard has been dropped. */
+  #hasDroppedCalls = false;
   /** For a postponed request: why its shard was unreachable. */
   readonly #failures = new WeakMap<ProxyClient, ReplyError>();
+
+  /** Returns a cache for the results of `callsOf` by SHA1. */
+  #createCache(): RecentValues<ScriptCalls> {
+    const onDropped = (dropped: readonly ScriptCalls[]): void => {
+      this.#hasDroppedCalls ||= dropped.some(
+        ({ keyspaceCall, keyExpressions }) => keyspaceCall !== undefined || keyExpressions.length > 0,
+      );
+    };
+    return new RecentValues(MAX_DIGESTS, () => 1, onDropped);
+  }
 
   /** Remembers a script for EVALSHA. Returns its calls that can need another shard. */
   inspect(source: string, table: CommandTable, scripts = this.#named): ScriptCalls {
@@ -76,7 +61,7 @@ export class PartialAnswers {
 
   /** True if the client must send the script again, because the proxy may have dropped the result of its check. */
   needsSource(name: string): boolean {
-    return (this.#named.hasDropped || this.#evaluated.hasDropped) && this.#recall(name) === undefined;
+    return this.#hasDroppedCalls && this.#recall(name) === undefined;
   }
 
   /** Checks the current request. Returns false if it was postponed. Throws a ReplyError to refuse it. */

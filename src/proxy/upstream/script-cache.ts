@@ -9,6 +9,7 @@ import { bytesOf } from "../../resp/byte-text.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import type { Destination } from "./destination.ts";
 import type { ShardLink } from "./link.ts";
+import { RecentValues } from "./recent-values.ts";
 import { errorText, isError, ReplyCollector } from "./reply-collector.ts";
 
 /** The limit for the scripts that have been named by SHA1, and again for the others. */
@@ -17,38 +18,19 @@ const MAX_BYTES = 33_554_432;
 const ENTRY_BYTES = 512;
 export const NO_SCRIPTS: readonly string[] = [];
 
-/** SCRIPT LOAD requests by SHA1. When the limit is exceeded, the least recently used half is dropped. */
-class RecentScripts {
-  #newer = new Map<string, Uint8Array>();
-  #older = new Map<string, Uint8Array>();
-  #newerBytes = 0;
+/** SCRIPT LOAD requests by SHA1. */
+type RecentScripts = RecentValues<Uint8Array>;
 
-  constructor(private readonly log: Log) {}
-
-  get(name: string): Uint8Array | undefined {
-    const older = this.#newer.has(name) ? undefined : this.#older.get(name);
-    if (older !== undefined) this.set(name, older);
-    return this.#newer.get(name);
-  }
-
-  set(name: string, request: Uint8Array): void {
-    if (this.#newerBytes > MAX_BYTES / 2) {
-      const count = [...this.#older.keys()].filter(
-        (older) => older !== name && !this.#newer.has(older),
-      ).length;
-      if (count > 0)
-        this.log.warn(
-          `The script cache is full, and drops its ${count} least recently used scripts. After a move or a failover, ` +
-            "EVALSHA replies NOSCRIPT for them. Pass values to scripts as arguments, instead of generating scripts.",
-        );
-      this.#older = this.#newer;
-      this.#newer = new Map();
-      this.#newerBytes = 0;
-    }
-    if (!this.#newer.has(name)) this.#newerBytes += request.length + ENTRY_BYTES;
-    this.#newer.set(name, request);
-  }
-}
+const createRecentScripts = (log: Log): RecentScripts =>
+  new RecentValues(
+    MAX_BYTES,
+    (request) => request.length + ENTRY_BYTES,
+    ({ length: count }) =>
+      log.warn(
+        `The script cache is full, and drops its ${count} least recently used scripts. After a move or a failover, ` +
+          "EVALSHA replies NOSCRIPT for them. Pass values to scripts as arguments, instead of generating scripts.",
+      ),
+  );
 
 export class ScriptCache {
   /** These are separate, so that an application that generates scripts for EVAL does not displace the others. */
@@ -141,7 +123,7 @@ export class ScriptCache {
 
   clear(): void {
     this.#fetching.clear();
-    this.#named = new RecentScripts(this.log);
-    this.#evaluated = new RecentScripts(this.log);
+    this.#named = createRecentScripts(this.log);
+    this.#evaluated = createRecentScripts(this.log);
   }
 }
