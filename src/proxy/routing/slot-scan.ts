@@ -2,7 +2,7 @@
 // cursor is the only state of an iteration:
 //
 //   cursor = the master's own cursor * 2^32 + start * 2^15 + phase * 2^14 + slot, below 2^64
-//   start  = start time of the iteration in seconds, modulo 2^17; an iteration can last about 36 hours
+//   start  = start time of the iteration in seconds, modulo 2^17, which is about 36 hours
 //
 // Cursor 0 starts and ends an iteration.
 //
@@ -21,6 +21,8 @@ import { SLOT_COUNT } from "../../../assembly/abi.ts";
 const SLOT_BITS = 14n;
 const START_TIME_BITS = 17n;
 const MASTER_CURSOR_SHIFT = 32n;
+/** An older iteration lists all remaining slots, so that it no longer depends on its start time when that wraps. */
+const MAX_AGE_SECONDS = 2 ** Number(START_TIME_BITS) / 2;
 
 export interface SlotScanPosition {
   /** Start time of the iteration, as Unix time in seconds. */
@@ -92,6 +94,8 @@ export function slotPositionAt(
   const isListing = ((cursor >> SLOT_BITS) & 1n) === 1n;
   const encodedStart = BigInt.asUintN(Number(START_TIME_BITS), cursor >> (SLOT_BITS + 1n));
   const startedAtSeconds = now - Number(BigInt.asUintN(Number(START_TIME_BITS), BigInt(now) - encodedStart));
+  if (now - startedAtSeconds > MAX_AGE_SECONDS)
+    return { startedAtSeconds, isListing: true, slot: isListing ? slot : 0, masterCursor: 1n };
   const position = { startedAtSeconds, isListing, slot, masterCursor: cursor >> MASTER_CURSOR_SHIFT };
   return isListing ? position : unlessMoved(history, position);
 }

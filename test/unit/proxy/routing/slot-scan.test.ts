@@ -11,6 +11,7 @@ import {
 import { type Random, seeded } from "../../../support/random.ts";
 
 const STEP_MS = 400;
+const HOUR_MS = 3_600_000;
 const NOW_MS = 1_700_000_000_000;
 
 /** A simulated cluster with one key per slot. Each master scans its keys in a different order. */
@@ -123,4 +124,26 @@ test("readOwnSlots returns a node's slots and the target of each migrating slot"
   const { served, migrating } = readOwnSlots(text.join("\n"));
   expect([...served]).toEqual([5, 7, 8, 9]);
   expect([...migrating]).toEqual([[8, "[::1]:7003"]]);
+});
+
+test("SCAN returns every key if the iteration outlasts the cursor's range of times", async () => {
+  await seeded((random) => {
+    const model = new Model(random);
+    const seen = new Set<number>();
+    let [cursor, nowMs] = [0n, NOW_MS];
+    do {
+      const stop = slotPositionAt(cursor, model, nowMs);
+      if (stop.isListing) {
+        const next = [...model.owners.keys()]
+          .filter((slot) => slot >= stop.slot && mustList(model, stop, slot))
+          .slice(0, 500);
+        for (const slot of next) seen.add(slot);
+        cursor = next.length < 500 ? 0n : cursorOf({ ...stop, slot: next.at(-1)! + 1 });
+      } else
+        cursor = cursorAfter(stop, model.scan(model.masterOf(stop.slot), stop.masterCursor, seen), model);
+      if (nowMs < NOW_MS + 80 * HOUR_MS) model.move(nowMs);
+      nowMs += 10 * HOUR_MS;
+    } while (cursor !== 0n);
+    expect(seen.size).toBe(SLOT_COUNT);
+  });
 });
