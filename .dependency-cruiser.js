@@ -7,8 +7,8 @@ const LAYERS = {
   "src/server": `base connections access writes pubsub execution persistence replication migration cluster catalogs
     search series settings sentinel introspection lifecycle`,
   "src/proxy": "routing config upstream connection sharded pinned",
-  assembly: `base heap wire formats table tree quicklist entrylog kinds rows vector keyspace eviction prefetch
-    pipeline keys hyperloglog string bitmap list hash set zset geo stream calls rdb extended search host debug lua`,
+  assembly: `base heap wire formats table tree quicklist streamstore kinds columns vector keyspace eviction prefetch
+    pipeline keys hyperloglog string bitmap list hash set zset geo stream calls rdb modules search services debug lua`,
 };
 
 const forbid = (name, from, to) => ({ name, severity: "error", from, to });
@@ -45,8 +45,8 @@ export default {
     ),
     forbid(
       "sample-kind-only-in-debug",
-      { path: "^assembly/", pathNot: "^assembly/(debug|extended/sample)/" },
-      { path: "^assembly/extended/sample/" },
+      { path: "^assembly/", pathNot: "^assembly/(debug|modules/sample)/" },
+      { path: "^assembly/modules/sample/" },
     ),
     forbid("page-runs-in-browser", { pathNot: "^src/http/page/" }, { path: "^src/http/page/" }),
     // $1 is the importer's folder.

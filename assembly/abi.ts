@@ -812,7 +812,7 @@ export const SOURCE_ARRAY = 4;
 export const SOURCE_OBJECT = 5;
 
 // --- Time series -------------------------------------------------------------------------------------------
-/** The value count of a matcher that accepts every value of its label (extended/series/filter.ts). */
+/** The value count of a matcher that accepts every value of its label (modules/series/filter.ts). */
 export const SERIES_ANY_VALUE = -1;
 /** The most RESP bytes that one time or one value of a row needs, with its share of the headers. */
 export const SERIES_FIELD_BYTES = 48;

@@ -14,7 +14,7 @@ export declare function recallLoan(block: usize): void;
 
 /**
  * Puts a regular expression in `slot`, without compiling it yet. Writes two u32 at `cost`: the number of its
- * instructions, and the steps (extended/json/budget.ts) to compile it.
+ * instructions, and the steps (modules/json/budget.ts) to compile it.
  */
 export declare function prepareRegex(slot: u32, pattern: usize, length: u32, cost: usize): void;
 

@@ -12,9 +12,9 @@ export {
   surplusSlabs,
   takeMovedCount,
 } from "./heap/sparse";
-export { beginDefrag, defrag } from "./host/defrag";
-export { compact, trimBuffers } from "./host/compact";
-export { shrinkEncodings } from "./host/reencode";
+export { beginDefrag, defrag } from "./services/defrag";
+export { compact, trimBuffers } from "./services/compact";
+export { shrinkEncodings } from "./services/reencode";
 export { allocBuffer as alloc, resizeBuffer as resize } from "./heap/buffers";
 export { free, headroomBytes, reservedBytes, sizeOf, usedBytes } from "./heap/heap";
 export { activeBytes, availablePages, hasRun, heapPages, idleBytes, reserve, takeIdle } from "./heap/pages";
@@ -72,11 +72,11 @@ export {
   kindVersion,
 } from "./kinds/extended";
 export { fieldOf, setField } from "./hash/access";
-export { collectionOf, freeElements, listElements, patternValueOf, setList } from "./host/collection";
+export { collectionOf, freeElements, listElements, patternValueOf, setList } from "./services/collection";
 // Fault injection and introspection
 export { fault, inspect } from "./keyspace/fault";
-export { listNode, listpackElement } from "./host/listpacks";
-export { databaseTableStats, heapStats, stringSpareBytes, valueTableStats } from "./host/stats";
+export { listNode, listpackElement } from "./services/listpacks";
+export { databaseTableStats, heapStats, stringSpareBytes, valueTableStats } from "./services/stats";
 // MIGRATE
 export { frameMoving, nextMoving, packMoving, skipMoving, rewindMoving } from "./rdb/movingkeys";
 export { dropMoved, markMoving, collectMoving, walkMoving } from "./rdb/movingkeys";
@@ -101,8 +101,8 @@ export { rdbIsReadable, rdbTypeOfByte, rdbVersionOfType } from "./rdb/versions";
 export { rdbLoadKeys } from "./rdb/manykeys";
 export { rdbAdditions, rdbCount } from "./rdb/additions";
 export { rdbClose, rdbFeed, rdbFeedBytes, rdbFeedText, rdbOpen, rdbStore } from "./rdb/load";
-export { digestAll, digestKey } from "./host/digest";
-export { slotBytes } from "./host/slotbytes";
+export { digestAll, digestKey } from "./services/digest";
+export { slotBytes } from "./services/slotbytes";
 export { rdbExpand } from "./rdb/read";
 export { rdbText, setRdbCompression } from "./rdb/write";
 // Commands
@@ -205,17 +205,17 @@ export { isLongTrim } from "./stream/trimlength";
 export { xpending } from "./stream/pending";
 export { xautoclaim, xclaim } from "./stream/claim";
 export { xinfoconsumers, xinfogroups, xinfostream } from "./stream/info";
-export { bfAdd, bfInsert, bfMadd } from "./extended/bloom/commands/add";
-export { bfLoadchunk, bfScandump } from "./extended/bloom/commands/chunks";
-export { bfExists, bfMexists } from "./extended/bloom/commands/exists";
-export { bfCard, bfDebug, bfInfo } from "./extended/bloom/commands/info";
-export { bfReserve } from "./extended/bloom/commands/reserve";
-export { cmsIncrby, cmsInfo, cmsQuery } from "./extended/countmin/commands/counts";
-export { cmsInitbydim, cmsInitbyprob } from "./extended/countmin/commands/create";
-export { cmsMerge } from "./extended/countmin/commands/merge";
-export { ftSugadd, ftSugdel, ftSugget, ftSuglen } from "./extended/suggestions/commands";
-export { topkCount, topkInfo, topkList, topkQuery } from "./extended/topk/commands/read";
-export { topkAdd, topkIncrby, topkReserve } from "./extended/topk/commands/write";
+export { bfAdd, bfInsert, bfMadd } from "./modules/bloom/commands/add";
+export { bfLoadchunk, bfScandump } from "./modules/bloom/commands/chunks";
+export { bfExists, bfMexists } from "./modules/bloom/commands/exists";
+export { bfCard, bfDebug, bfInfo } from "./modules/bloom/commands/info";
+export { bfReserve } from "./modules/bloom/commands/reserve";
+export { cmsIncrby, cmsInfo, cmsQuery } from "./modules/countmin/commands/counts";
+export { cmsInitbydim, cmsInitbyprob } from "./modules/countmin/commands/create";
+export { cmsMerge } from "./modules/countmin/commands/merge";
+export { ftSugadd, ftSugdel, ftSugget, ftSuglen } from "./modules/suggestions/commands";
+export { topkCount, topkInfo, topkList, topkQuery } from "./modules/topk/commands/read";
+export { topkAdd, topkIncrby, topkReserve } from "./modules/topk/commands/write";
 export {
   tdigestByrank,
   tdigestByrevrank,
@@ -224,17 +224,17 @@ export {
   tdigestRank,
   tdigestRevrank,
   tdigestTrimmedMean,
-} from "./extended/tdigest/commands/estimate";
-export { tdigestInfo, tdigestMax, tdigestMin } from "./extended/tdigest/commands/info";
-export { tdigestAdd, tdigestCreate, tdigestMerge, tdigestReset } from "./extended/tdigest/commands/write";
-export { cfAdd, cfAddnx, cfInsert, cfInsertnx } from "./extended/cuckoo/commands/add";
-export { cfLoadchunk, cfScandump } from "./extended/cuckoo/commands/chunks";
-export { cfCompact, cfDel } from "./extended/cuckoo/commands/delete";
-export { cfCount, cfExists, cfMexists } from "./extended/cuckoo/commands/exists";
-export { cfDebug, cfInfo } from "./extended/cuckoo/commands/info";
-export { cfReserve } from "./extended/cuckoo/commands/reserve";
-export { jsonArrappend, jsonArrinsert, jsonArrpop, jsonArrtrim } from "./extended/json/commands/arrays";
-export { jsonGet, jsonMget } from "./extended/json/commands/get";
+} from "./modules/tdigest/commands/estimate";
+export { tdigestInfo, tdigestMax, tdigestMin } from "./modules/tdigest/commands/info";
+export { tdigestAdd, tdigestCreate, tdigestMerge, tdigestReset } from "./modules/tdigest/commands/write";
+export { cfAdd, cfAddnx, cfInsert, cfInsertnx } from "./modules/cuckoo/commands/add";
+export { cfLoadchunk, cfScandump } from "./modules/cuckoo/commands/chunks";
+export { cfCompact, cfDel } from "./modules/cuckoo/commands/delete";
+export { cfCount, cfExists, cfMexists } from "./modules/cuckoo/commands/exists";
+export { cfDebug, cfInfo } from "./modules/cuckoo/commands/info";
+export { cfReserve } from "./modules/cuckoo/commands/reserve";
+export { jsonArrappend, jsonArrinsert, jsonArrpop, jsonArrtrim } from "./modules/json/commands/arrays";
+export { jsonGet, jsonMget } from "./modules/json/commands/get";
 export {
   jsonArrindex,
   jsonArrlen,
@@ -244,25 +244,25 @@ export {
   jsonResp,
   jsonStrlen,
   jsonType,
-} from "./extended/json/commands/inspect";
-export { jsonMset } from "./extended/json/commands/mset";
-export { jsonNumincrby, jsonNummultby, jsonNumpowby } from "./extended/json/commands/numbers";
-export { jsonClear, jsonDel } from "./extended/json/commands/remove";
-export { jsonStrappend, jsonToggle } from "./extended/json/commands/scalars";
-export { jsonMerge, jsonSet } from "./extended/json/commands/set";
-export { tsAdd, tsDecrby, tsDel, tsIncrby, tsMadd } from "./extended/series/commands/add";
-export { tsGet, tsInfo } from "./extended/series/commands/info";
-export { seriesLink, seriesUnlink } from "./extended/series/commands/rules";
-export { seriesConfigure, seriesCreate, seriesSetDefaultPolicy } from "./extended/series/commands/settings";
-export { seriesMatch } from "./extended/series/filter";
-export { seriesBindSlots } from "./extended/series/links";
-export { seriesAggregate, seriesBegin, seriesQuery, seriesStep } from "./extended/series/query";
-export { seriesWriteRows } from "./extended/series/text";
-export * from "./extended/series/view";
-export { vrandmember, vrange } from "./extended/vectorset/commands/members";
-export { vcard, vdim, vemb, vgetattr, vinfo, vismember, vlinks } from "./extended/vectorset/commands/read";
-export { vsim } from "./extended/vectorset/commands/similar";
-export { vadd, vrem, vsetattr } from "./extended/vectorset/commands/write";
+} from "./modules/json/commands/inspect";
+export { jsonMset } from "./modules/json/commands/mset";
+export { jsonNumincrby, jsonNummultby, jsonNumpowby } from "./modules/json/commands/numbers";
+export { jsonClear, jsonDel } from "./modules/json/commands/remove";
+export { jsonStrappend, jsonToggle } from "./modules/json/commands/scalars";
+export { jsonMerge, jsonSet } from "./modules/json/commands/set";
+export { tsAdd, tsDecrby, tsDel, tsIncrby, tsMadd } from "./modules/series/commands/add";
+export { tsGet, tsInfo } from "./modules/series/commands/info";
+export { seriesLink, seriesUnlink } from "./modules/series/commands/rules";
+export { seriesConfigure, seriesCreate, seriesSetDefaultPolicy } from "./modules/series/commands/settings";
+export { seriesMatch } from "./modules/series/filter";
+export { seriesBindSlots } from "./modules/series/links";
+export { seriesAggregate, seriesBegin, seriesQuery, seriesStep } from "./modules/series/query";
+export { seriesWriteRows } from "./modules/series/text";
+export * from "./modules/series/view";
+export { vrandmember, vrange } from "./modules/vectorset/commands/members";
+export { vcard, vdim, vemb, vgetattr, vinfo, vismember, vlinks } from "./modules/vectorset/commands/read";
+export { vsim } from "./modules/vectorset/commands/similar";
+export { vadd, vrem, vsetattr } from "./modules/vectorset/commands/write";
 export { addToFieldFilter, keyBitmapOf, resetFieldFilter } from "./keyspace/keyfilter";
 export { sourceBuffer, sourceExpiry, sourceFingerprintedBytes, sourceOpen } from "./search/source/document";
 export * from "./search/source/hash";

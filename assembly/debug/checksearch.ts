@@ -3,8 +3,8 @@
 import { slotOf } from "../base/crc16";
 import { sizeOf } from "../heap/heap";
 import { Gap } from "../search/store/block";
-import { scoreOfName } from "../rows/names";
-import { ID_ITEM_BYTES, idItemOf, idOf } from "../rows/ids";
+import { scoreOfName } from "../columns/names";
+import { ID_ITEM_BYTES, idItemOf, idOf } from "../columns/ids";
 import { INDEXES, SearchIndex, indexOf } from "../search/store/index";
 import { hasCell } from "../search/store/links";
 import { Postings } from "../search/store/postings";

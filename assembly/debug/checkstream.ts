@@ -1,14 +1,20 @@
 // Consistency checks for streams: the order and counts of the ID trees, each listpack of entries, and the
 // pending entries lists of consumer groups.
 //
-// An ID tree is a B+tree keyed by stream ID (entrylog/idtree.ts), and a "cell" is one element of a tree node.
+// An ID tree is a B+tree keyed by stream ID (streamstore/idtree.ts), and a "cell" is one element of a tree node.
 // A stream's index is an ID tree of its listpacks. The "weight" of an index cell is the number of live
 // entries that the cell covers.
 import { compare } from "../base/bytes";
-import { Queued, findQueued, hasTimeIndex, isTimeIndexComplete, nackedTotal } from "../entrylog/claimorder";
-import { beginAll, nextEntry, seekEntry } from "../entrylog/cursor";
-import { EntryPack, isEntryPack } from "../entrylog/entrypack";
-import { groupTotal } from "../entrylog/groups";
+import {
+  Queued,
+  findQueued,
+  hasTimeIndex,
+  isTimeIndexComplete,
+  nackedTotal,
+} from "../streamstore/claimorder";
+import { beginAll, nextEntry, seekEntry } from "../streamstore/cursor";
+import { EntryPack, isEntryPack } from "../streamstore/entrypack";
+import { groupTotal } from "../streamstore/groups";
 import {
   ID_BYTES,
   INNER_CELL,
@@ -19,10 +25,10 @@ import {
   endCell,
   findId,
   nextCell,
-} from "../entrylog/idtree";
-import { Name, Names } from "../entrylog/names";
-import { Idempotence, Message } from "../entrylog/producers";
-import { Consumer, Group, Pending, Stream } from "../entrylog/stream";
+} from "../streamstore/idtree";
+import { Name, Names } from "../streamstore/names";
+import { Idempotence, Message } from "../streamstore/producers";
+import { Consumer, Group, Pending, Stream } from "../streamstore/stream";
 import { Listpack } from "../formats/listpack";
 import { sizeOf } from "../heap/heap";
 import { assertBlock } from "./checkheap";

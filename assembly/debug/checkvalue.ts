@@ -26,7 +26,7 @@ import {
   ENCODING_LISTPACK_EX,
   TYPE_EXTENDED,
 } from "../abi";
-import { STREAM_BYTES, Stream } from "../entrylog/stream";
+import { STREAM_BYTES, Stream } from "../streamstore/stream";
 import { Entry, entrySize } from "../table/entry";
 import { sizeOf } from "../heap/heap";
 import { INTSET_HEAD, Intset } from "../formats/intset";

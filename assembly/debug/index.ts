@@ -7,6 +7,6 @@ export { checkAll, checkBytes, checkKey, checkRequest, checkSome, noteBytes, not
 export { rewriteJson } from "./jsontext";
 export { beginFullDefrag, moveLargeBlocks, quarantinedBytes } from "./move";
 export * from "./vectors";
-export { logAppend, logLine } from "../extended/sample/commands";
+export { logAppend, logLine } from "../modules/sample/commands";
 export { failAllocationsAfter } from "../heap/heap";
 export { countModification, modificationCount } from "../keyspace/events";

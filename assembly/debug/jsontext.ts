@@ -1,7 +1,7 @@
 // Lets tests parse JSON text at any address, and write it in the smallest pieces.
-import { parseDocument } from "../extended/json/text/parse";
-import { MIN_PIECE_BYTES, TEXT_WRITER_BYTES, TextWriter } from "../extended/json/text/writer";
-import { Document } from "../extended/json/tree/document";
+import { parseDocument } from "../modules/json/text/parse";
+import { MIN_PIECE_BYTES, TEXT_WRITER_BYTES, TextWriter } from "../modules/json/text/writer";
+import { Document } from "../modules/json/tree/document";
 
 const GUARD: u64 = 0xffffffffffffffff;
 

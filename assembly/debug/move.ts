@@ -9,7 +9,7 @@ import { nextQuarantined } from "../heap/quarantine";
 import { reclaim } from "../heap/reclaim";
 import { forgetOwners, isMovable, isSlab, slideBlocks } from "../heap/slide";
 import { endQuarantine, quarantine } from "../heap/sparse";
-import { beginDefrag, defrag } from "../host/defrag";
+import { beginDefrag, defrag } from "../services/defrag";
 
 /** Starts a defragmentation pass that empties all slabs. */
 export function beginFullDefrag(): void {

@@ -1,4 +1,4 @@
-// Moves large blocks during compaction (host/compact.ts). A block often fits in no gap, and can only slide down
+// Moves large blocks during compaction (services/compact.ts). A block often fits in no gap, and can only slide down
 // into the gap before it, so blocks must move in the order of their addresses. A defragmentation pass visits them
 // in another order. The pass therefore only notes where the pointers to each block are, in its page record:
 //

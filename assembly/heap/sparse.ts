@@ -3,7 +3,7 @@
 //
 // Deletions leave many slabs with only a few blocks in use. If the blocks of a size class would fit into
 // significantly fewer slabs, the emptiest slabs are quarantined: the allocator stops allocating from them,
-// host/defrag.ts moves their blocks elsewhere, and each slab is freed when it becomes empty.
+// services/defrag.ts moves their blocks elsewhere, and each slab is freed when it becomes empty.
 import { CLASS_CAPACITY, CLASS_SIZE, Class, sizeClassCount } from "./classes";
 import { CLASS_SLAB, NewAddress, USED, allocInClass, free, freeSlab, sizeOf } from "./heap";
 import { Quarantine, unmarkQuarantined, markQuarantined, nextQuarantined } from "./quarantine";
@@ -99,7 +99,7 @@ export function sparseBytes(): f64 {
 
 /**
  * Ends any previous quarantine, then quarantines the slabs that are worth emptying and returns their number.
- * The caller must then run a defragmentation pass (host/defrag.ts), and afterwards call either this function
+ * The caller must then run a defragmentation pass (services/defrag.ts), and afterwards call either this function
  * again or `endQuarantine`.
  */
 export function beginQuarantine(): u32 {

@@ -1,4 +1,4 @@
-// Selects the window of a compaction (host/compact.ts): a range of pages in which the slabs are emptied and the
+// Selects the window of a compaction (services/compact.ts): a range of pages in which the slabs are emptied and the
 // large blocks slide together, which leaves one free run. The window's "gain" is the length of that run.
 import { FREE, KIND, Page } from "./pages";
 import { FIXED, IMMOVABLE, isEmptied } from "./slide";

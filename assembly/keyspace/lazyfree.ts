@@ -13,13 +13,13 @@
 // - Database: its directory, the array of per-slot table headers (database.ts), goes on a separate list. Each
 //   header has a count of keys with an expiry, which is no longer needed. Slot 0's count is reused as the
 //   list's `next` pointer, and slot 1's count as the number of the next slot to free.
-// - Parts trimmed from long streams are queued by entrylog/idrelease.ts.
+// - Parts trimmed from long streams are queued by streamstore/idrelease.ts.
 import { SLOT_COUNT, TYPE_NONE } from "../abi";
 import { Bucket, bucketAt } from "../table/bucket";
 import { Database, detachDirectory, detachSlot } from "./database";
 import { Entry } from "../table/entry";
 import { free } from "../heap/heap";
-import { hasQueuedSubtrees, releaseSubtrees } from "../entrylog/idrelease";
+import { hasQueuedSubtrees, releaseSubtrees } from "../streamstore/idrelease";
 import { isCheapToFree, isInlineValue, releaseRecord } from "../kinds/kind";
 import { deferFreeIfPinned, pinCount } from "./pins";
 import { releaseChain, releaseElements } from "../table/release";

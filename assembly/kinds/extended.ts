@@ -1,6 +1,6 @@
 // The extended type. TYPE_EXTENDED is the last type code, and every further data type is one "kind" of it. A
 // kind registers one descriptor, through which the generic code frees, copies, measures, defragments,
-// digests, saves and loads its values. assembly/extended/sample/ is a complete example.
+// digests, saves and loads its values. assembly/modules/sample/ is a complete example.
 //
 // The value always has ENCODING_RECORD:
 //

@@ -1,13 +1,13 @@
 // Frees, copies, measures and defragments stream values (see kind.ts). A stream consists of listpacks of
 // entries, a tree that indexes them by ID, consumer groups and idempotent producers.
-import { copyGroups } from "../entrylog/groupcopy";
-import { releaseGroups } from "../entrylog/groups";
-import { copyIds, idBytes, relocatePath } from "../entrylog/idcopy";
-import { releaseIds } from "../entrylog/idrelease";
-import { IdTree, endCell, nextLeaf } from "../entrylog/idtree";
-import { Names } from "../entrylog/names";
-import { copyIdempotence, idempotenceBytes, releaseIdempotence } from "../entrylog/producers";
-import { Consumer, GROUP_BYTES, Group, STREAM_BYTES, Stream } from "../entrylog/stream";
+import { copyGroups } from "../streamstore/groupcopy";
+import { releaseGroups } from "../streamstore/groups";
+import { copyIds, idBytes, relocatePath } from "../streamstore/idcopy";
+import { releaseIds } from "../streamstore/idrelease";
+import { IdTree, endCell, nextLeaf } from "../streamstore/idtree";
+import { Names } from "../streamstore/names";
+import { copyIdempotence, idempotenceBytes, releaseIdempotence } from "../streamstore/producers";
+import { Consumer, GROUP_BYTES, Group, STREAM_BYTES, Stream } from "../streamstore/stream";
 import { DefragBudget, NODE_COST, RELOCATED } from "./relocation";
 
 export abstract class StreamKind {

@@ -81,7 +81,7 @@ import {
   RDB_VALUE_SHORT,
   RDB_VALUE_WHOLE,
 } from "./format";
-import { STREAM_BYTES, Stream } from "../entrylog/stream";
+import { STREAM_BYTES, Stream } from "../streamstore/stream";
 import { ZSET_RECORD } from "../zset/zset";
 import { Input, rawPacked, rawPtr, rawSize, readRaw } from "./read";
 import { STREAM_STATE_BYTES, isStreamWhole, readStreamPart } from "./stream/builder";

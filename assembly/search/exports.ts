@@ -17,11 +17,11 @@ import {
   setSearchable,
   setVectors,
 } from "./store/documents";
-import { readId } from "../rows/ids";
+import { readId } from "../columns/ids";
 import { indexOf } from "./store/index";
 import { MERGER } from "./store/patch";
 import { DocumentRecord } from "./store/record";
-import { NO_ID } from "../rows/rows";
+import { NO_ID } from "../columns/rows";
 import { VectorIndex } from "../vector/index";
 
 const INPUT = Scratch.at(memory.data(8192, 16), 8192);

@@ -15,10 +15,10 @@ import {
   REFUSED_SYNTAX,
 } from "../abi";
 import { parse, parsedInteger } from "../base/integers";
-import { seekEntry } from "../entrylog/cursor";
-import { acknowledge, assign, countDelivery, hasRoomForIds } from "../entrylog/groups";
-import { IdCell, findId, isIdBefore, seekAfter, seekId } from "../entrylog/idtree";
-import { Consumer, Group, Pending } from "../entrylog/stream";
+import { seekEntry } from "../streamstore/cursor";
+import { acknowledge, assign, countDelivery, hasRoomForIds } from "../streamstore/groups";
+import { IdCell, findId, isIdBefore, seekAfter, seekId } from "../streamstore/idtree";
+import { Consumer, Group, Pending } from "../streamstore/stream";
 import { Args, isWord } from "../wire/args";
 import { NOT_OPEN, closeReply, closeWithArray, openReply } from "../wire/deferred";
 import { Record } from "../wire/record";

@@ -1,9 +1,9 @@
-// Lets the host build a large group's time index (entrylog/claimorder.ts) in steps, before the group's first
+// Lets the host build a large group's time index (streamstore/claimorder.ts) in steps, before the group's first
 // XREADGROUP CLAIM runs. Nothing here counts as an access to the key.
-import { indexByTime, isTimeIndexComplete } from "../entrylog/claimorder";
-import { findGroup } from "../entrylog/groups";
-import { IdTree } from "../entrylog/idtree";
-import { Group } from "../entrylog/stream";
+import { indexByTime, isTimeIndexComplete } from "../streamstore/claimorder";
+import { findGroup } from "../streamstore/groups";
+import { IdTree } from "../streamstore/idtree";
+import { Group } from "../streamstore/stream";
 import { STEP_ITEMS } from "../keyspace/steps";
 import { Args } from "../wire/args";
 import { peek, openedStream } from "./access";

@@ -7,10 +7,10 @@ import {
   REFUSED_STREAM_ID,
   REFUSED_SYNTAX,
 } from "../abi";
-import { acknowledge } from "../entrylog/groups";
-import { Name } from "../entrylog/names";
-import { removeEntry } from "../entrylog/remove";
-import { Stream } from "../entrylog/stream";
+import { acknowledge } from "../streamstore/groups";
+import { Name } from "../streamstore/names";
+import { removeEntry } from "../streamstore/remove";
+import { Stream } from "../streamstore/stream";
 import { Events } from "../keyspace/events";
 import { Args } from "../wire/args";
 import { Record } from "../wire/record";

@@ -5,10 +5,10 @@
 //   header, in place of one ID    | key index u32 | history flag u32 | ID count u32 | pending count u32 |
 //
 // The pending IDs come from the consumer's history if the flag is set, and from CLAIM otherwise.
-import { seekEntry } from "../entrylog/cursor";
-import { assign, countDelivery, findGroup, hasRoomForIds } from "../entrylog/groups";
-import { advanceGroup } from "../entrylog/lag";
-import { Consumer, Pending } from "../entrylog/stream";
+import { seekEntry } from "../streamstore/cursor";
+import { assign, countDelivery, findGroup, hasRoomForIds } from "../streamstore/groups";
+import { advanceGroup } from "../streamstore/lag";
+import { Consumer, Pending } from "../streamstore/stream";
 import { Args } from "../wire/args";
 import { isCompat8 } from "../wire/compat";
 import { Record } from "../wire/record";

@@ -30,10 +30,10 @@ import {
   dropGroup,
   findConsumer,
   findGroup,
-} from "../entrylog/groups";
-import { IdTree } from "../entrylog/idtree";
-import { UNKNOWN } from "../entrylog/lag";
-import { Consumer, Group, Stream } from "../entrylog/stream";
+} from "../streamstore/groups";
+import { IdTree } from "../streamstore/idtree";
+import { UNKNOWN } from "../streamstore/lag";
+import { Consumer, Group, Stream } from "../streamstore/stream";
 import { Events } from "../keyspace/events";
 import { lookupWrite } from "../keyspace/expiry";
 import { Args, isWord } from "../wire/args";

@@ -20,7 +20,7 @@ import {
 import { parse, parsedInteger } from "../base/integers";
 import { isReplayed } from "../base/replay";
 import { hashHigh, xxh128 } from "../base/xxh128";
-import { seekEntry } from "../entrylog/cursor";
+import { seekEntry } from "../streamstore/cursor";
 import {
   Idempotence,
   MAX_DURATION_SECONDS,
@@ -28,7 +28,7 @@ import {
   Message,
   Producer,
   releaseIfUnused,
-} from "../entrylog/producers";
+} from "../streamstore/producers";
 import { Scratch } from "../heap/scratch";
 import { Args, isWord } from "../wire/args";
 import { MAX_LINE_BYTES, Reply, replyOk } from "../wire/reply";

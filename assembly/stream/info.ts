@@ -7,13 +7,13 @@ import {
   REFUSED_SUBCOMMAND_SYNTAX,
 } from "../abi";
 import { parse, parsedInteger } from "../base/integers";
-import { beginAll, beginEntries, nextEntry } from "../entrylog/cursor";
-import { findGroup } from "../entrylog/groups";
-import { IdCell, IdTree, endCell, findId, nextCell, seekAfter } from "../entrylog/idtree";
-import { UNKNOWN, computeLag, computedLag } from "../entrylog/lag";
-import { Name, Names } from "../entrylog/names";
-import { Idempotence, defaultDurationSeconds, defaultMaxMessages } from "../entrylog/producers";
-import { Consumer, Group, NEVER_ACTIVE, Pending, Stream } from "../entrylog/stream";
+import { beginAll, beginEntries, nextEntry } from "../streamstore/cursor";
+import { findGroup } from "../streamstore/groups";
+import { IdCell, IdTree, endCell, findId, nextCell, seekAfter } from "../streamstore/idtree";
+import { UNKNOWN, computeLag, computedLag } from "../streamstore/lag";
+import { Name, Names } from "../streamstore/names";
+import { Idempotence, defaultDurationSeconds, defaultMaxMessages } from "../streamstore/producers";
+import { Consumer, Group, NEVER_ACTIVE, Pending, Stream } from "../streamstore/stream";
 import { Args, isWord } from "../wire/args";
 import { isCompat8 } from "../wire/compat";
 import { NOT_OPEN, closeWithArray, openReply } from "../wire/deferred";

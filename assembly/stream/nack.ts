@@ -11,10 +11,10 @@ import {
   TYPE_STREAM,
 } from "../abi";
 import { parse, parsedInteger } from "../base/integers";
-import { seekEntry } from "../entrylog/cursor";
-import { assign, hasRoomForIds } from "../entrylog/groups";
-import { findId } from "../entrylog/idtree";
-import { Group, Pending } from "../entrylog/stream";
+import { seekEntry } from "../streamstore/cursor";
+import { assign, hasRoomForIds } from "../streamstore/groups";
+import { findId } from "../streamstore/idtree";
+import { Group, Pending } from "../streamstore/stream";
 import { Events } from "../keyspace/events";
 import { Args, isWord } from "../wire/args";
 import { MAX_LINE_BYTES, Reply, replyInteger } from "../wire/reply";

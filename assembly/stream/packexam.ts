@@ -1,9 +1,9 @@
 // Examines one listpack for a trim plan (trimplan.ts): chooses its treatment, and writes the XACK or XDEL records
 // that reproduce the trim's effects on it. The stream does not change.
-import { Found, beginPack, nextInPack } from "../entrylog/cursor";
-import { IdCell, nextCell, seekId } from "../entrylog/idtree";
-import { Name, Names } from "../entrylog/names";
-import { Group, Pending, Stream } from "../entrylog/stream";
+import { Found, beginPack, nextInPack } from "../streamstore/cursor";
+import { IdCell, nextCell, seekId } from "../streamstore/idtree";
+import { Name, Names } from "../streamstore/names";
+import { Group, Pending, Stream } from "../streamstore/stream";
 import { RECORD_HEAD, Record } from "../wire/record";
 import { ID_TEXT, openedStream } from "./access";
 import { IdList } from "./idlist";

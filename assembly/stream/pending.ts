@@ -1,10 +1,10 @@
 // XPENDING: lists the entries that were delivered to a consumer group and not yet acknowledged.
 import { REFUSED_NOT_INTEGER, REFUSED_NO_GROUP, REFUSED_OUT_OF_MEMORY, REFUSED_SYNTAX } from "../abi";
 import { parse, parsedInteger } from "../base/integers";
-import { findConsumer, findGroup } from "../entrylog/groups";
-import { IdCell, IdTree, endCell, findId, nextCell, seekAfter, seekId } from "../entrylog/idtree";
-import { Name, Names } from "../entrylog/names";
-import { Consumer, Group, Pending } from "../entrylog/stream";
+import { findConsumer, findGroup } from "../streamstore/groups";
+import { IdCell, IdTree, endCell, findId, nextCell, seekAfter, seekId } from "../streamstore/idtree";
+import { Name, Names } from "../streamstore/names";
+import { Consumer, Group, Pending } from "../streamstore/stream";
 import { Args, isWord } from "../wire/args";
 import { NOT_OPEN, closeWithArray, openReply } from "../wire/deferred";
 import {

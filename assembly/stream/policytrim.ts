@@ -7,11 +7,11 @@
 // follows, which takes effect only on a replica that has rejected the policy.
 //
 // A long trim has a plan for its leading listpacks (trimplan.ts). This file then examines only the others.
-import { Found, beginPack, includeDeleted, nextInPack, readLastEntry } from "../entrylog/cursor";
-import { DELETED, flagDeleted } from "../entrylog/entrypack";
-import { IdCell, isIdBefore, seekAfter, seekId } from "../entrylog/idtree";
-import { accountDeleted, updateFirstId } from "../entrylog/remove";
-import { Stream } from "../entrylog/stream";
+import { Found, beginPack, includeDeleted, nextInPack, readLastEntry } from "../streamstore/cursor";
+import { DELETED, flagDeleted } from "../streamstore/entrypack";
+import { IdCell, isIdBefore, seekAfter, seekId } from "../streamstore/idtree";
+import { accountDeleted, updateFirstId } from "../streamstore/remove";
+import { Stream } from "../streamstore/stream";
 import { Record } from "../wire/record";
 import { parsedMs, parsedSeq, setId, toNextId } from "./id";
 import {

@@ -8,9 +8,9 @@
 //
 // XDELEX, XACKDEL, DELREF and ACKED are propagated as XACK, XDEL and XTRIM, which Redis 7.0 and Valkey can apply.
 import { STATE_RECORD_LENGTH } from "../abi";
-import { IdCell } from "../entrylog/idtree";
-import { Name } from "../entrylog/names";
-import { Group, Pending } from "../entrylog/stream";
+import { IdCell } from "../streamstore/idtree";
+import { Name } from "../streamstore/names";
+import { Group, Pending } from "../streamstore/stream";
 import { Args } from "../wire/args";
 import { RECORD_HEAD, Record } from "../wire/record";
 import { ID_TEXT, renderId } from "./access";

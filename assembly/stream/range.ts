@@ -1,8 +1,8 @@
 // XLEN, XRANGE and XREVRANGE.
 import { REFUSED_NOT_INTEGER, REFUSED_OUT_OF_MEMORY, REFUSED_SYNTAX } from "../abi";
 import { parse, parsedInteger } from "../base/integers";
-import { beginEntries } from "../entrylog/cursor";
-import { Stream } from "../entrylog/stream";
+import { beginEntries } from "../streamstore/cursor";
+import { Stream } from "../streamstore/stream";
 import { Args, isWord } from "../wire/args";
 import { NOT_OPEN, closeWithArray, openReply } from "../wire/deferred";
 import { MAX_LINE_BYTES, Reply, replyArray, replyInteger, replyNullArray } from "../wire/reply";

@@ -26,9 +26,9 @@ import {
 } from "../abi";
 import { slotOf } from "../base/crc16";
 import { parse, parsedInteger } from "../base/integers";
-import { Found, beginEntries, nextEntry, seekNewest } from "../entrylog/cursor";
-import { isIdBefore } from "../entrylog/idtree";
-import { Stream } from "../entrylog/stream";
+import { Found, beginEntries, nextEntry, seekNewest } from "../streamstore/cursor";
+import { isIdBefore } from "../streamstore/idtree";
+import { Stream } from "../streamstore/stream";
 import { lookup } from "../keyspace/expiry";
 import { Args, isWord } from "../wire/args";
 import { isCompat8 } from "../wire/compat";

@@ -16,11 +16,11 @@ import {
   REFUSED_STREAM_ID,
 } from "../abi";
 import { slotOf } from "../base/crc16";
-import { beginClaimable, nextClaimable } from "../entrylog/claimorder";
-import { Found, beginEntries, nextEntry, seekEntry } from "../entrylog/cursor";
-import { findConsumer, findGroup } from "../entrylog/groups";
-import { IdCell, endCell, seekAfter, seekId } from "../entrylog/idtree";
-import { Consumer, Group, Pending } from "../entrylog/stream";
+import { beginClaimable, nextClaimable } from "../streamstore/claimorder";
+import { Found, beginEntries, nextEntry, seekEntry } from "../streamstore/cursor";
+import { findConsumer, findGroup } from "../streamstore/groups";
+import { IdCell, endCell, seekAfter, seekId } from "../streamstore/idtree";
+import { Consumer, Group, Pending } from "../streamstore/stream";
 import { lookup } from "../keyspace/expiry";
 import { Args } from "../wire/args";
 import { isCompat8 } from "../wire/compat";

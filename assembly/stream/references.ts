@@ -1,8 +1,8 @@
 // The policies for deleting an entry that consumer groups still refer to.
-import { acknowledge } from "../entrylog/groups";
-import { IdCell, findId, isIdBefore, seekId } from "../entrylog/idtree";
-import { Name, Names } from "../entrylog/names";
-import { Group, Stream } from "../entrylog/stream";
+import { acknowledge } from "../streamstore/groups";
+import { IdCell, findId, isIdBefore, seekId } from "../streamstore/idtree";
+import { Name, Names } from "../streamstore/names";
+import { Group, Stream } from "../streamstore/stream";
 import { isWord } from "../wire/args";
 import { propagateAck, removalBytes } from "./propagate";
 

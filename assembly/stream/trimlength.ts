@@ -1,7 +1,7 @@
 // Decides, without examining entries, whether a trim under DELREF or ACKED needs a plan (trimplan.ts).
-import { seekUpTo, weightBeforeFound } from "../entrylog/idtree";
-import { Names } from "../entrylog/names";
-import { Group, Stream } from "../entrylog/stream";
+import { seekUpTo, weightBeforeFound } from "../streamstore/idtree";
+import { Names } from "../streamstore/names";
+import { Group, Stream } from "../streamstore/stream";
 import { STEP_ITEMS } from "../keyspace/steps";
 import { Args } from "../wire/args";
 import { peek, openedStream } from "./access";

@@ -19,9 +19,9 @@ import {
 } from "../abi";
 import { parse, parsedInteger } from "../base/integers";
 import { isReplayed } from "../base/replay";
-import { Found, beginAll, includeDeleted, nextEntry } from "../entrylog/cursor";
-import { trimToId, trimToLength } from "../entrylog/remove";
-import { Stream } from "../entrylog/stream";
+import { Found, beginAll, includeDeleted, nextEntry } from "../streamstore/cursor";
+import { trimToId, trimToLength } from "../streamstore/remove";
+import { Stream } from "../streamstore/stream";
 import { Args, isWord } from "../wire/args";
 import { Record } from "../wire/record";
 import { renderId } from "./access";

@@ -10,10 +10,10 @@
 // There is one plan at a time. It contains no addresses, and any write to the stream invalidates it (access.ts).
 import { STATE_RECORD_LENGTH } from "../abi";
 import { hashOf } from "../base/siphash";
-import { Found, beginPack, nextInPack } from "../entrylog/cursor";
-import { flagDeleted } from "../entrylog/entrypack";
-import { acknowledgeRange } from "../entrylog/groups";
-import { dropAll, dropRange, insertId } from "../entrylog/idchange";
+import { Found, beginPack, nextInPack } from "../streamstore/cursor";
+import { flagDeleted } from "../streamstore/entrypack";
+import { acknowledgeRange } from "../streamstore/groups";
+import { dropAll, dropRange, insertId } from "../streamstore/idchange";
 import {
   ID_BYTES,
   IdCell,
@@ -23,10 +23,10 @@ import {
   nextCell,
   seekAfter,
   seekId,
-} from "../entrylog/idtree";
-import { Names } from "../entrylog/names";
-import { accountDeleted } from "../entrylog/remove";
-import { Group, Stream } from "../entrylog/stream";
+} from "../streamstore/idtree";
+import { Names } from "../streamstore/names";
+import { accountDeleted } from "../streamstore/remove";
+import { Group, Stream } from "../streamstore/stream";
 import { STEP_ITEMS } from "../keyspace/steps";
 import { Args } from "../wire/args";
 import { Record } from "../wire/record";

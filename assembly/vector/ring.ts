@@ -1,5 +1,5 @@
 // Circular doubly linked lists of a column's rows. A row that is in no list is a ring of one.
-import { Column } from "../rows/column";
+import { Column } from "../columns/column";
 
 /** The first fields of a row that can be in a ring. */
 @unmanaged

@@ -7,7 +7,7 @@
 //   owners      by node: an `Owner`
 //   firstNodes  by document: its first node + 1, or 0
 import { alloc } from "../heap/heap";
-import { Column } from "../rows/column";
+import { Column } from "../columns/column";
 import { distanceBetween, distancesToFour, squareOf, vectorBytesOf } from "./metrics";
 import { Ring, joinRing, leaveRing, replaceInRing, startRing } from "./ring";
 

@@ -1,5 +1,5 @@
 // The ceiling of the engine's memory, the reserve below it (assembly/heap/reserve.ts), and compaction
-// (assembly/host/compact.ts). All sizes are in bytes.
+// (assembly/services/compact.ts). All sizes are in bytes.
 import {
   PAGE_BYTES,
   STATE_LACKED_PAGES,
@@ -147,7 +147,7 @@ export class Ceiling {
   }
 
   /**
-   * Gives collections their smallest encodings (assembly/host/reencode.ts) each time the data has grown by a step in
+   * Gives collections their smallest encodings (assembly/services/reencode.ts) each time the data has grown by a step in
    * the reserve. Call it while data arrives from a master or a file. Values move, as in `compact`.
    */
   shrinkEncodings(): void {

@@ -1,5 +1,5 @@
 // Reads diagnostic statistics about the heap, hash tables and listpacks of the engine (the WebAssembly
-// module). See assembly/host/stats.ts and listpacks.ts.
+// module). See assembly/services/stats.ts and listpacks.ts.
 import { STATE_RESULT_NUMBER } from "../../assembly/abi.ts";
 import type { Memory } from "./memory.ts";
 

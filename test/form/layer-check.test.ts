@@ -22,7 +22,7 @@ const IMPORTS: readonly (readonly [from: string, to: string, rule?: string])[] =
     "migration-kinds-are-independent",
   ],
   ["assembly/heap/a.ts", "assembly/table/b.ts", "import-against-layers"],
-  ["assembly/host/a.ts", "assembly/extended/sample/b.ts", "sample-kind-only-in-debug"],
+  ["assembly/services/a.ts", "assembly/modules/sample/b.ts", "sample-kind-only-in-debug"],
   ["src/engine/a.ts", "assembly/abi.ts"],
   ["src/engine/b.ts", "assembly/table/b.ts", "only-constants-from-assembly"],
   ["src/http/page/a.tsx", "src/cli/b.ts", "import-against-layers"],

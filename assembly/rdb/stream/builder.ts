@@ -2,8 +2,8 @@
 // that reads one part of the stream (see the constants below) at a time into the value under construction
 // (../builder.ts). A part is consumed completely or not at all. The machine's state is stored in the load
 // state of ../load.ts.
-import { resetLastId } from "../../entrylog/append";
-import { assignSerial, enqueue, findQueued } from "../../entrylog/claimorder";
+import { resetLastId } from "../../streamstore/append";
+import { assignSerial, enqueue, findQueued } from "../../streamstore/claimorder";
 import {
   EntryPack,
   copyPack,
@@ -13,15 +13,20 @@ import {
   packFirstSeq,
   packLastMs,
   packLastSeq,
-} from "../../entrylog/entrypack";
-import { addConsumer, addGroup } from "../../entrylog/groups";
-import { insertId } from "../../entrylog/idchange";
-import { IdTree, addWeight, findId, isIdBefore } from "../../entrylog/idtree";
-import { estimateRead } from "../../entrylog/lag";
-import { areNamesAscending, seekNamesEnd, sortNames } from "../../entrylog/names";
-import { Idempotence, MAX_DURATION_SECONDS, MAX_MESSAGES, releaseIfUnused } from "../../entrylog/producers";
-import { updateFirstId } from "../../entrylog/remove";
-import { Consumer, Group, Pending, Stream } from "../../entrylog/stream";
+} from "../../streamstore/entrypack";
+import { addConsumer, addGroup } from "../../streamstore/groups";
+import { insertId } from "../../streamstore/idchange";
+import { IdTree, addWeight, findId, isIdBefore } from "../../streamstore/idtree";
+import { estimateRead } from "../../streamstore/lag";
+import { areNamesAscending, seekNamesEnd, sortNames } from "../../streamstore/names";
+import {
+  Idempotence,
+  MAX_DURATION_SECONDS,
+  MAX_MESSAGES,
+  releaseIfUnused,
+} from "../../streamstore/producers";
+import { updateFirstId } from "../../streamstore/remove";
+import { Consumer, Group, Pending, Stream } from "../../streamstore/stream";
 import { isListpack } from "../../formats/listpackcheck";
 import { free } from "../../heap/heap";
 import { Entry } from "../../table/entry";

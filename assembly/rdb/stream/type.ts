@@ -1,11 +1,11 @@
 // Chooses the RDB type of a stream. Type 19 lacks NACKed IDs, idempotent producers, and the active times of
 // consumers, which only `compat-version 8` shows.
-import { nackedTotal } from "../../entrylog/claimorder";
-import { groupTotal } from "../../entrylog/groups";
-import { IdTree } from "../../entrylog/idtree";
-import { Names } from "../../entrylog/names";
-import { idempotentStreamTotal } from "../../entrylog/producers";
-import { Consumer, Group, Stream } from "../../entrylog/stream";
+import { nackedTotal } from "../../streamstore/claimorder";
+import { groupTotal } from "../../streamstore/groups";
+import { IdTree } from "../../streamstore/idtree";
+import { Names } from "../../streamstore/names";
+import { idempotentStreamTotal } from "../../streamstore/producers";
+import { Consumer, Group, Stream } from "../../streamstore/stream";
 import { isCompat8 } from "../../wire/compat";
 import {
   RDB_TYPE_STREAM_2,

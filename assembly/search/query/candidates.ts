@@ -13,7 +13,7 @@ import {
 } from "../../abi";
 import { Gap } from "../store/block";
 import { Cursor } from "../store/cursor";
-import { readId } from "../../rows/ids";
+import { readId } from "../../columns/ids";
 import { Document } from "../store/index";
 import { Postings } from "../store/postings";
 import { isVisible } from "./evaluate";

@@ -14,7 +14,7 @@ import {
   FILTER_WITHIN,
   SEARCH_WORD_BITS,
 } from "../../abi";
-import { idOf } from "../../rows/ids";
+import { idOf } from "../../columns/ids";
 import { Document } from "../store/index";
 import { DocumentRecord } from "../store/record";
 import { Node, RadiusNode, RangeNode, WithinNode } from "./filter";

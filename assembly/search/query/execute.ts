@@ -11,8 +11,8 @@ import {
 } from "../../abi";
 import { takeSearchHits } from "../../env";
 import { Scratch } from "../../heap/scratch";
-import { leadingValue } from "../../rows/names";
-import { idOf } from "../../rows/ids";
+import { leadingValue } from "../../columns/names";
+import { idOf } from "../../columns/ids";
 import { Document, SearchIndex } from "../store/index";
 import { Numbers } from "../store/record";
 import { hasExactCandidates, visitCandidates } from "./candidates";

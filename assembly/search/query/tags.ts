@@ -4,7 +4,7 @@ import { equal } from "../../base/bytes";
 import { Scratch } from "../../heap/scratch";
 import { Item } from "../../table/item";
 import { Cursor } from "../store/cursor";
-import { idOf } from "../../rows/ids";
+import { idOf } from "../../columns/ids";
 import { SearchIndex } from "../store/index";
 import { Pattern } from "./filter";
 import { countPermitted } from "./permissions";

@@ -9,16 +9,16 @@ import {
   SOURCE_OBJECT,
   SOURCE_STRING,
 } from "../../abi";
-import { Budget } from "../../extended/json/budget";
-import { compilePath } from "../../extended/json/path/compile";
-import { findValues, releasePaths } from "../../extended/json/path/evaluate";
-import { Matches } from "../../extended/json/path/matches";
-import { isInvalidPath } from "../../extended/json/path/scanner";
-import { TEXT_WRITER_BYTES, TextWriter } from "../../extended/json/text/writer";
-import { Cell, Cells, NULL, TRUE } from "../../extended/json/tree/cell";
-import { Document } from "../../extended/json/tree/document";
-import { ArrayNode, Container, StringNode } from "../../extended/json/tree/nodes";
-import { doubleOf } from "../../extended/json/tree/scalars";
+import { Budget } from "../../modules/json/budget";
+import { compilePath } from "../../modules/json/path/compile";
+import { findValues, releasePaths } from "../../modules/json/path/evaluate";
+import { Matches } from "../../modules/json/path/matches";
+import { isInvalidPath } from "../../modules/json/path/scanner";
+import { TEXT_WRITER_BYTES, TextWriter } from "../../modules/json/text/writer";
+import { Cell, Cells, NULL, TRUE } from "../../modules/json/tree/cell";
+import { Document } from "../../modules/json/tree/document";
+import { ArrayNode, Container, StringNode } from "../../modules/json/tree/nodes";
+import { doubleOf } from "../../modules/json/tree/scalars";
 import { recordOf } from "../../kinds/extended";
 import { setResult, sourceBuffer } from "./document";
 import { FINGERPRINT } from "./fingerprint";

@@ -2,7 +2,7 @@
 // previous one, in 7 bits per byte. A removal never makes a block longer.
 //
 //   | first u32 | last u32 | length u16 | gaps, `length` bytes |
-import { Meter } from "../../rows/meter";
+import { Meter } from "../../columns/meter";
 
 const MAX_BLOCK_BYTES: u32 = 256;
 /** An insertion adds at most this many bytes. */

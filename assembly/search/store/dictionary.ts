@@ -1,6 +1,6 @@
 // The terms of an index in byte order, each with an id and a posting list. Words, derived terms and the tags of each
 // field are separate ranges, because the host starts every term with the number of its range (SEARCH_RANGE_BYTES).
-import { Names } from "../../rows/names";
+import { Names } from "../../columns/names";
 import { Postings } from "./postings";
 
 @unmanaged

@@ -3,12 +3,12 @@ import { slotOf } from "../../base/crc16";
 import { mergeSort } from "../../base/sort";
 import { Item } from "../../table/item";
 import { findMember, insertMember, releaseMembers, removeMember } from "../../table/members";
-import { createWithId, idOf, setId } from "../../rows/ids";
+import { createWithId, idOf, setId } from "../../columns/ids";
 import { SearchIndex } from "./index";
 import { link, unlink } from "./links";
 import { MERGER, Patch } from "./patch";
 import { DocumentRecord, EMPTY_RECORD, Entry } from "./record";
-import { NO_ID } from "../../rows/rows";
+import { NO_ID } from "../../columns/rows";
 
 const EMPTY = changetype<DocumentRecord>(EMPTY_RECORD);
 

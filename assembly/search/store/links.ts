@@ -6,10 +6,10 @@ import { Item } from "../../table/item";
 import { Leaf } from "../../tree/node";
 import { foundCell, foundLeaf, searchMember } from "../../tree/search";
 import { insertCell, removeCell } from "../../tree/tree";
-import { idItemOf } from "../../rows/ids";
+import { idItemOf } from "../../columns/ids";
 import { SearchIndex } from "./index";
 import { DocumentRecord } from "./record";
-import { NO_ID } from "../../rows/rows";
+import { NO_ID } from "../../columns/rows";
 
 /** Adds the parts of `record` that `linked` lacks. Returns false if out of memory, with only some of them added. */
 export function link(index: SearchIndex, doc: u32, record: DocumentRecord, linked: DocumentRecord): bool {

@@ -6,7 +6,7 @@
 import { sizeOf } from "../../heap/heap";
 import { relocateBlock } from "../../kinds/relocation";
 import { Block } from "./block";
-import { Meter } from "../../rows/meter";
+import { Meter } from "../../columns/meter";
 
 @unmanaged
 export class Postings {

@@ -1,4 +1,4 @@
-// The search indexes' part of a defragmentation pass (host/defrag.ts). The cursor between steps is an index, a part
+// The search indexes' part of a defragmentation pass (services/defrag.ts). The cursor between steps is an index, a part
 // of it, and a position in that part.
 import { free } from "../../heap/heap";
 import { copyIfQuarantined } from "../../heap/sparse";
@@ -16,10 +16,10 @@ import { findMember, replaceMember } from "../../table/members";
 import { TableRecord } from "../../table/record";
 import { movedItem, relocatePath } from "../../tree/move";
 import { countCells } from "../../tree/tree";
-import { idItemOf } from "../../rows/ids";
+import { idItemOf } from "../../columns/ids";
 import { Document, Field, INDEXES, SearchIndex, indexOf } from "./index";
 import { fieldOfEntry } from "./links";
-import { NO_ID } from "../../rows/rows";
+import { NO_ID } from "../../columns/rows";
 
 const HEADERS: u32 = 0;
 const KEY_TABLE: u32 = 1;

@@ -1,4 +1,4 @@
-// Command table entries for JSON documents. The engine implements all of them, in assembly/extended/json/commands/.
+// Command table entries for JSON documents. The engine implements all of them, in assembly/modules/json/commands/.
 // `since` is the version of RedisJSON. A complexity leaves out the evaluation of the path.
 import type { Args } from "../../engine/args.ts";
 import { engine } from "../../engine/exports.ts";

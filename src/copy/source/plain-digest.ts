@@ -1,5 +1,5 @@
 // Converts the RDB value of a t-digest to the form that RedisBloom writes. slotmesh saves the order of buffered
-// observations in the fractions of the weights (assembly/extended/tdigest/rdb.ts), and a server may insist on integers.
+// observations in the fractions of the weights (assembly/modules/tdigest/rdb.ts), and a server may insist on integers.
 import { type Parse, ValueParser } from "../../rdb/value-parser.ts";
 
 const DOUBLE_BYTES = 8;

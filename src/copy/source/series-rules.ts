@@ -1,4 +1,4 @@
-// Finds the compaction rules in the RDB value of a time series. assembly/extended/series/ describes the fields.
+// Finds the compaction rules in the RDB value of a time series. assembly/modules/series/ describes the fields.
 import { RDB_MODULE_DOUBLE, RDB_MODULE_TEXT, RDB_TYPE_MODULE } from "../../../assembly/rdb/format.ts";
 import { mayHaveRules } from "../../admin/type-support.ts";
 import { keyText } from "../../rdb/errors.ts";

@@ -1,4 +1,4 @@
-// Runs the regular expressions of JSON paths for the engine (assembly/extended/json/path/regex.ts), in linear time.
+// Runs the regular expressions of JSON paths for the engine (assembly/modules/json/path/regex.ts), in linear time.
 // The engine is in the middle of a command, so no function here may throw. assembly/env.ts describes the calls.
 //
 // The nodes of a process share the slots and the cache: a command is synchronous, and fills each slot that it uses.

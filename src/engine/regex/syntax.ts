@@ -8,7 +8,7 @@ export type Translation =
       readonly source: string;
       /** The estimated number of instructions. Each byte of a subject can run each instruction. */
       readonly size: number;
-      /** The cost of compiling, in the steps of assembly/extended/json/budget.ts. */
+      /** The cost of compiling, in the steps of assembly/modules/json/budget.ts. */
       readonly compileSteps: number;
     }
   | { readonly kind: "invalid" }

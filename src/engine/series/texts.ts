@@ -1,4 +1,4 @@
-// Converts keys, labels and matchers to and from the engine's texts (assembly/extended/series/head.ts). The encoded
+// Converts keys, labels and matchers to and from the engine's texts (assembly/modules/series/head.ts). The encoded
 // forms are byte strings too.
 import { SERIES_ANY_VALUE } from "../../../assembly/abi.ts";
 import type { Label, Matcher } from "./model.ts";
@@ -28,7 +28,7 @@ export function decodeLabels(texts: string): Label[] {
   return labels;
 }
 
-/** See assembly/extended/series/filter.ts. */
+/** See assembly/modules/series/filter.ts. */
 export function encodeMatcher({ label, values, isNegated }: Matcher): string {
   const texts = (values ?? []).toSorted().map(encodeText);
   let bytes = 12 + 4 * texts.length + 4 + label.length;

@@ -18,7 +18,7 @@ export function moduleForm(name: string, version: number, fields: readonly numbe
   return [7, 0x81, ...id, ...fields.flat(), 0];
 }
 
-/** Returns a value of the debug engine's sample kind (assembly/extended/sample/). */
+/** Returns a value of the debug engine's sample kind (assembly/modules/sample/). */
 export function logForm(weight: number, lines: readonly string[], version = 1): number[] {
   const fields = [integerField(lines.length), doubleField(weight), ...lines.map(textField)];
   return moduleForm("SampleLog", version, fields);

@@ -19,7 +19,7 @@ const JSON_ID = moduleIdFor(JSON_TYPE.name, 3);
 const BLOOM_ID = moduleIdFor(BLOOM_TYPE.name, 4);
 const CUCKOO_ID = moduleIdFor(CUCKOO_TYPE.name, 4);
 
-// The sizes in the first chunk of BF.SCANDUMP. See header.ts and rdb.ts in assembly/extended/bloom/ for both layouts.
+// The sizes in the first chunk of BF.SCANDUMP. See header.ts and rdb.ts in assembly/modules/bloom/ for both layouts.
 const CHAIN_BYTES = 20;
 const SUB_FILTER_BYTES = 53;
 

@@ -21,7 +21,7 @@ import { Database } from "../keyspace/database";
 import { MAX_DOUBLE_BYTES, renderDouble, renderFloating } from "../base/doubletext";
 import { Element } from "../kinds/element";
 import { beginElements, nextElement } from "../kinds/kind";
-import { Found, beginAll, beginFields, fieldAt, nextEntry, nextField, valueAt } from "../entrylog/cursor";
+import { Found, beginAll, beginFields, fieldAt, nextEntry, nextField, valueAt } from "../streamstore/cursor";
 import { elementLength, elementPtr, readText } from "../formats/listpackelement";
 import { renderUnsigned } from "../stream/access";
 import { Entry, stringBytes, stringLength } from "../table/entry";

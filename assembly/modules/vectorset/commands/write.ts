@@ -3,7 +3,7 @@ import { REFUSED_ARITY, REFUSED_OUT_OF_MEMORY, REFUSED_WRONG_TYPE } from "../../
 import { free } from "../../../heap/heap";
 import { deleteKey } from "../../../keyspace/access";
 import { noteChange, recordOf } from "../../../kinds/extended";
-import { NO_ID } from "../../../rows/rows";
+import { NO_ID } from "../../../columns/rows";
 import { createItem } from "../../../table/item";
 import { Args, isWord } from "../../../wire/args";
 import { Cause, refuse } from "../../../wire/refusal";

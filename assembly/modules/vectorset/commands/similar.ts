@@ -1,7 +1,7 @@
 // VSIM.
 import { REFUSED_OUT_OF_MEMORY, STATE_PROTOCOL } from "../../../abi";
 import { parseDouble, parsedDouble } from "../../../base/double";
-import { NO_ID } from "../../../rows/rows";
+import { NO_ID } from "../../../columns/rows";
 import { VECTOR_NO_MEMORY, VECTOR_OVERDUE } from "../../../vector/query";
 import { Candidates } from "../../../heap/queue";
 import { Args, isWord } from "../../../wire/args";

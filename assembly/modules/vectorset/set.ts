@@ -4,8 +4,8 @@
 //
 //   names: by element id, an `Element`
 import { VECTOR_HNSW } from "../../abi";
-import { Names } from "../../rows/names";
-import { NO_ID } from "../../rows/rows";
+import { Names } from "../../columns/names";
+import { NO_ID } from "../../columns/rows";
 import { Graph } from "../../vector/graph";
 import { VectorIndex } from "../../vector/index";
 import { Scale } from "../../vector/quantized";
