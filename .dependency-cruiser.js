@@ -2,9 +2,9 @@
 
 /** The folders of each directory, lowest first. A folder may import only the folders listed before it. */
 const LAYERS = {
-  src: `resp engine rdb log cluster replication migration acl scripting catalog search commands sentinel io config
-    bucket client proxy server admin copy monitor launch http embed cli tooling`,
-  "src/server": `base connections access writes pubsub execution persistence replication migration cluster catalogs
+  src: `base resp engine rdb log cluster replication migration acl scripting catalog search commands sentinel io config
+    bucket client proxy server admin copy local-cluster http dashboard embed cli tooling`,
+  "src/server": `base connections access writes pubsub execution persistence replication migration cluster peers
     search series settings sentinel introspection lifecycle`,
   "src/proxy": "routing config upstream connection sharded pinned",
   assembly: `base heap wire formats table tree quicklist streamstore kinds columns vector keyspace eviction prefetch
@@ -48,12 +48,12 @@ export default {
       { path: "^assembly/", pathNot: "^assembly/(debug|modules/sample)/" },
       { path: "^assembly/modules/sample/" },
     ),
-    forbid("page-runs-in-browser", { pathNot: "^src/http/page/" }, { path: "^src/http/page/" }),
+    forbid("page-runs-in-browser", { pathNot: "^src/dashboard/page/" }, { path: "^src/dashboard/page/" }),
     // $1 is the importer's folder.
     forbid("cycle-across-folders", { path: "^(src.*)/[^/]+$" }, { circular: true, pathNot: "^$1/[^/]+$" }),
     forbid(
       "import-cycle",
-      { path: "^src/(admin|cli|client|copy|embed|launch|monitor|proxy)/" },
+      { path: "^src/(admin|cli|client|copy|embed|local-cluster|dashboard|proxy)/" },
       { circular: true },
     ),
     forbid("unresolved-import", {}, { couldNotResolve: true, path: "^\\." }),

@@ -2,6 +2,13 @@
 // subcommands to cli/run-command.ts. When invoked through a link named `redis-server` or `redis-sentinel`,
 // slotmesh accepts that program's arguments. Modules are imported on demand, so a process that only spawns a
 // daemon loads little code.
+import { toUnicode } from "./base/byte-text.ts";
+import { lacksPackages, setUpAndRerun } from "./cli/engine-build.ts";
+import { hasFlag, readArguments } from "./config/arguments.ts";
+import type { Config } from "./config/config.ts";
+import { FatalConfigError } from "./config/lines.ts";
+import { SYSTEM_SOURCES, describeFatal, type Mode } from "./config/start.ts";
+import { VERSION } from "./config/version.ts";
 import { EngineMissing } from "./engine/binary.ts";
 import { reportStart, takeDaemonConfig } from "./io/children.ts";
 import { DiskError, pathAndReasonOf, readStandardInput } from "./io/disk.ts";
@@ -9,15 +16,8 @@ import { commandLine, exit, ignoreSignals, print, printError } from "./io/proces
 import { checkTricksSetting } from "./io/runtime-tricks.ts";
 import { runtime } from "./io/runtime.ts";
 import { serviceManager } from "./io/service-manager.ts";
-import { lacksPackages, setUpAndRerun } from "./cli/engine-build.ts";
-import { toUnicode } from "./resp/byte-text.ts";
-import { hasFlag, readArguments } from "./config/arguments.ts";
-import type { Config } from "./config/config.ts";
-import { FatalConfigError } from "./config/lines.ts";
-import { SYSTEM_SOURCES, describeFatal, type Mode } from "./config/start.ts";
 import { StartError } from "./io/serving/start-error.ts";
 import { configureOrLogError, logAndRethrow } from "./server/lifecycle/startup-errors.ts";
-import { VERSION } from "./config/version.ts";
 
 /** Matches the program name `redis-server` or `redis-sentinel`, with or without a directory. */
 const REDIS_PROGRAM_NAME = /(?:^|\/)redis-(server|sentinel)$/;

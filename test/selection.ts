@@ -65,7 +65,7 @@ export const EXCEPTIONS: readonly string[] = [
   "unit/commands/string/lcs.test.ts",
   "unit/proxy/limits.test.ts",
   "unit/proxy/stalls.test.ts",
-  "unit/resp/glob.test.ts",
+  "unit/base/glob.test.ts",
   // These files are slow: they use large data sets or many random cases.
   "unit/admin/load-planner.test.ts",
   "unit/admin/plan-properties.test.ts",

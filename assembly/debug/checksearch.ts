@@ -1,18 +1,18 @@
 // Consistency checks of the search indexes: the posting lists and the trees contain exactly what the documents'
 // records list, and the totals are right.
 import { slotOf } from "../base/crc16";
+import { ID_ITEM_BYTES, idItemOf, idOf } from "../columns/ids";
+import { scoreOfName } from "../columns/names";
 import { sizeOf } from "../heap/heap";
 import { Gap } from "../search/store/block";
-import { scoreOfName } from "../columns/names";
-import { ID_ITEM_BYTES, idItemOf, idOf } from "../columns/ids";
 import { INDEXES, SearchIndex, indexOf } from "../search/store/index";
 import { hasCell } from "../search/store/links";
 import { Postings } from "../search/store/postings";
 import { Item } from "../table/item";
 import { TableRecord } from "../table/record";
+import { checkVectorIndex } from "../vector/check";
 import { assertBlock } from "./checkheap";
 import { checkTable } from "./checktable";
-import { checkVectorIndex } from "../vector/check";
 import { checkCells } from "./checkzset";
 
 export function checkSearchIndexes(): void {

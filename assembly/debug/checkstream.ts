@@ -5,6 +5,8 @@
 // A stream's index is an ID tree of its listpacks. The "weight" of an index cell is the number of live
 // entries that the cell covers.
 import { compare } from "../base/bytes";
+import { Listpack } from "../formats/listpack";
+import { sizeOf } from "../heap/heap";
 import {
   Queued,
   findQueued,
@@ -29,8 +31,6 @@ import {
 import { Name, Names } from "../streamstore/names";
 import { Idempotence, Message } from "../streamstore/producers";
 import { Consumer, Group, Pending, Stream } from "../streamstore/stream";
-import { Listpack } from "../formats/listpack";
-import { sizeOf } from "../heap/heap";
 import { assertBlock } from "./checkheap";
 import { checkListpack } from "./checklistpack";
 import { checkCells } from "./checkzset";

@@ -26,27 +26,27 @@ import {
   ENCODING_LISTPACK_EX,
   TYPE_EXTENDED,
 } from "../abi";
-import { STREAM_BYTES, Stream } from "../streamstore/stream";
-import { Entry, entrySize } from "../table/entry";
-import { sizeOf } from "../heap/heap";
 import { INTSET_HEAD, Intset } from "../formats/intset";
+import { sizeOf } from "../heap/heap";
+import { Extended } from "../kinds/extended";
+import { TIMED_RECORD, TimedHash } from "../kinds/timedhash";
 import { MAX_INLINE_BYTES } from "../list/value";
-import { longestInHash, longestMember } from "../rdb/loaded";
 import { QUICKLIST_BYTES, Quicklist } from "../quicklist/quicklist";
+import { areTriples } from "../rdb/hash/in";
+import { longestInHash, longestMember } from "../rdb/loaded";
+import { STREAM_BYTES, Stream } from "../streamstore/stream";
+import { INDEX_BYTES } from "../table/deadlines";
+import { Entry, entrySize } from "../table/entry";
+import { ItemExpiry } from "../table/itemexpiry";
 import { TABLE_RECORD, TableRecord } from "../table/record";
 import { ZSET_RECORD, Zset } from "../zset/zset";
+import { checkItemTimes } from "./checkfieldexpiry";
 import { assertBlock } from "./checkheap";
 import { checkQuicklist } from "./checklist";
 import { checkListpack, checkPairs, checkSetListpack } from "./checklistpack";
-import { checkScores, checkSortedPairs } from "./checkzset";
 import { checkStream } from "./checkstream";
 import { checkTable } from "./checktable";
-import { checkItemTimes } from "./checkfieldexpiry";
-import { TIMED_RECORD, TimedHash } from "../kinds/timedhash";
-import { INDEX_BYTES } from "../table/deadlines";
-import { ItemExpiry } from "../table/itemexpiry";
-import { areTriples } from "../rdb/hash/in";
-import { Extended } from "../kinds/extended";
+import { checkScores, checkSortedPairs } from "./checkzset";
 
 /**
  * Values with up to SMALL elements are fully checked every time. Larger values are fully checked only

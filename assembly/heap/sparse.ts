@@ -6,8 +6,8 @@
 // services/defrag.ts moves their blocks elsewhere, and each slab is freed when it becomes empty.
 import { CLASS_CAPACITY, CLASS_SIZE, Class, sizeClassCount } from "./classes";
 import { CLASS_SLAB, NewAddress, USED, allocInClass, free, freeSlab, sizeOf } from "./heap";
-import { Quarantine, unmarkQuarantined, markQuarantined, nextQuarantined } from "./quarantine";
 import { CLASS, KIND, PAGE, Page, SLAB, link, unlink } from "./pages";
+import { Quarantine, unmarkQuarantined, markQuarantined, nextQuarantined } from "./quarantine";
 
 /** Copying this many bytes takes about as long as visiting one element. */
 const BYTES_PER_ELEMENT: u32 = 1024;

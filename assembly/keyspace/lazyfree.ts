@@ -15,16 +15,16 @@
 //   list's `next` pointer, and slot 1's count as the number of the next slot to free.
 // - Parts trimmed from long streams are queued by streamstore/idrelease.ts.
 import { SLOT_COUNT, TYPE_NONE } from "../abi";
-import { Bucket, bucketAt } from "../table/bucket";
-import { Database, detachDirectory, detachSlot } from "./database";
-import { Entry } from "../table/entry";
 import { free } from "../heap/heap";
-import { hasQueuedSubtrees, releaseSubtrees } from "../streamstore/idrelease";
-import { isCheapToFree, isInlineValue, releaseRecord } from "../kinds/kind";
-import { deferFreeIfPinned, pinCount } from "./pins";
-import { releaseChain, releaseElements } from "../table/release";
-import { TABLE_RECORD, TableRecord } from "../table/record";
 import { MAX_RECORD_BYTES } from "../kinds/extended";
+import { isCheapToFree, isInlineValue, releaseRecord } from "../kinds/kind";
+import { hasQueuedSubtrees, releaseSubtrees } from "../streamstore/idrelease";
+import { Bucket, bucketAt } from "../table/bucket";
+import { Entry } from "../table/entry";
+import { TABLE_RECORD, TableRecord } from "../table/record";
+import { releaseChain, releaseElements } from "../table/release";
+import { Database, detachDirectory, detachSlot } from "./database";
+import { deferFreeIfPinned, pinCount } from "./pins";
 
 /** Values with at most this many elements are freed immediately. Redis uses the same threshold. */
 const LAZYFREE_THRESHOLD: u32 = 64;

@@ -34,15 +34,16 @@ import {
   TYPE_STRING,
   TYPE_ZSET,
 } from "../abi";
-import { placeAsNew } from "../keyspace/access";
-import { builtEntry, buildError, replaceBuilt, siblingOf, resumeBuild, trimBuilt } from "./builder";
-import { Entry, createEntry } from "../table/entry";
-import { alloc, free } from "../heap/heap";
-import { dispose } from "../keyspace/lazyfree";
-import { emptyListpack, LISTPACK_EMPTY } from "../formats/listpack";
-import { createEmptySet } from "../set/add";
-import { trackLoaded } from "./loaded";
 import { lzfExpand, lzfRead, lzfWritten } from "../base/lzf";
+import { emptyListpack, LISTPACK_EMPTY } from "../formats/listpack";
+import { alloc, free } from "../heap/heap";
+import { placeAsNew } from "../keyspace/access";
+import { dispose } from "../keyspace/lazyfree";
+import { createEmptySet } from "../set/add";
+import { STREAM_BYTES, Stream } from "../streamstore/stream";
+import { Entry, createEntry } from "../table/entry";
+import { ZSET_RECORD } from "../zset/zset";
+import { builtEntry, buildError, replaceBuilt, siblingOf, resumeBuild, trimBuilt } from "./builder";
 import {
   addElement,
   isBlob,
@@ -81,14 +82,13 @@ import {
   RDB_VALUE_SHORT,
   RDB_VALUE_WHOLE,
 } from "./format";
-import { STREAM_BYTES, Stream } from "../streamstore/stream";
-import { ZSET_RECORD } from "../zset/zset";
+import { hasFieldTimes, headCount, headTimeMs, readHead } from "./hash/in";
+import { trackLoaded } from "./loaded";
+import { Field } from "./module/field";
+import { readModulePart } from "./module/in";
 import { Input, rawPacked, rawPtr, rawSize, readRaw } from "./read";
 import { STREAM_STATE_BYTES, isStreamWhole, readStreamPart } from "./stream/builder";
 import { WHOLE_TEXT } from "./text";
-import { hasFieldTimes, headCount, headTimeMs, readHead } from "./hash/in";
-import { Field } from "./module/field";
-import { readModulePart } from "./module/in";
 
 const EARLIEST_TIME: usize = 16;
 const PART_STATE: u32 = 24;

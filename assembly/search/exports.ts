@@ -2,9 +2,12 @@
 // `searchInput`, and the call frees them. A function that returns an id returns NO_ID for none.
 import { STATE_RESULT_LENGTH, STATE_RESULT_NUMBER, STATE_RESULT_PTR } from "../abi";
 import { Bytes } from "../base/bytes";
+import { readId } from "../columns/ids";
+import { NO_ID } from "../columns/rows";
 import { Scratch } from "../heap/scratch";
 import { Item } from "../table/item";
 import { countCells } from "../tree/tree";
+import { VectorIndex } from "../vector/index";
 import { RESULTS, RUN, countTerms, execute } from "./query/execute";
 import { Request } from "./query/run";
 import { listTags } from "./query/tags";
@@ -17,12 +20,9 @@ import {
   setSearchable,
   setVectors,
 } from "./store/documents";
-import { readId } from "../columns/ids";
 import { indexOf } from "./store/index";
 import { MERGER } from "./store/patch";
 import { DocumentRecord } from "./store/record";
-import { NO_ID } from "../columns/rows";
-import { VectorIndex } from "../vector/index";
 
 const INPUT = Scratch.at(memory.data(8192, 16), 8192);
 

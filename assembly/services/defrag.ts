@@ -6,19 +6,19 @@
 // Insertions, deletions and table resizes during a pass can cause blocks to be missed; the next pass handles
 // the missed blocks.
 import { ALL_DATABASES, SLOT_COUNT } from "../abi";
+import { NewAddress, free } from "../heap/heap";
 import { noteOwner } from "../heap/slide";
 import { copyIfQuarantined } from "../heap/sparse";
-import { Bucket, bucketAt } from "../table/bucket";
-import { Cell } from "../table/chain";
 import { Database } from "../keyspace/database";
+import { FieldSchedule } from "../keyspace/fieldschedule";
+import { isPinned, pinCount } from "../keyspace/pins";
 import { isInlineValue, relocateRecord } from "../kinds/kind";
 import { DefragBudget, RELOCATED, relocateBuckets, relocatedLine } from "../kinds/relocation";
-import { isPinned, pinCount } from "../keyspace/pins";
-import { TableRecord } from "../table/record";
-import { FieldSchedule } from "../keyspace/fieldschedule";
 import { TimedHash } from "../kinds/timedhash";
-import { NewAddress, free } from "../heap/heap";
 import { beginRelocatingIndexes, relocateIndexes } from "../search/store/relocate";
+import { Bucket, bucketAt } from "../table/bucket";
+import { Cell } from "../table/chain";
+import { TableRecord } from "../table/record";
 
 let database: u32 = 0;
 let slot: u32 = 0;

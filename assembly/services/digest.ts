@@ -15,23 +15,23 @@ import {
   TYPE_ZSET,
   TYPE_EXTENDED,
 } from "../abi";
-import { Bucket, bucketAt } from "../table/bucket";
 import { slotOf } from "../base/crc16";
-import { Database } from "../keyspace/database";
-import { MAX_DOUBLE_BYTES, renderDouble, renderFloating } from "../base/doubletext";
-import { Element } from "../kinds/element";
-import { beginElements, nextElement } from "../kinds/kind";
-import { Found, beginAll, beginFields, fieldAt, nextEntry, nextField, valueAt } from "../streamstore/cursor";
-import { elementLength, elementPtr, readText } from "../formats/listpackelement";
-import { renderUnsigned } from "../stream/access";
-import { Entry, stringBytes, stringLength } from "../table/entry";
 import { DIGEST_BYTES, add, mix } from "../base/digest";
-import { DIGITS } from "../keyspace/stringvalue";
+import { MAX_DOUBLE_BYTES, renderDouble, renderFloating } from "../base/doubletext";
+import { NEVER } from "../base/fieldtime";
+import { elementLength, elementPtr, readText } from "../formats/listpackelement";
+import { Database } from "../keyspace/database";
 import { find } from "../keyspace/slottable";
+import { DIGITS } from "../keyspace/stringvalue";
+import { Element } from "../kinds/element";
+import { Extended } from "../kinds/extended";
+import { beginElements, nextElement } from "../kinds/kind";
+import { renderUnsigned } from "../stream/access";
+import { Found, beginAll, beginFields, fieldAt, nextEntry, nextField, valueAt } from "../streamstore/cursor";
+import { Bucket, bucketAt } from "../table/bucket";
+import { Entry, stringBytes, stringLength } from "../table/entry";
 import { TableRecord } from "../table/record";
 import { isCompat8 } from "../wire/compat";
-import { NEVER } from "../base/fieldtime";
-import { Extended } from "../kinds/extended";
 
 /** Digest buffers for the data set, the current key and the current element. */
 const ALL: usize = memory.data(20, 8);

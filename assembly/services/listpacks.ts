@@ -12,8 +12,8 @@ import {
 import { slotOf } from "../base/crc16";
 import { Listpack, listpackCount } from "../formats/listpack";
 import { elementLength, elementPtr, readText } from "../formats/listpackelement";
-import { isInlineValue, reportedEncoding } from "../kinds/kind";
 import { find } from "../keyspace/slottable";
+import { isInlineValue, reportedEncoding } from "../kinds/kind";
 import { Node } from "../quicklist/node";
 import { Quicklist } from "../quicklist/quicklist";
 import { Entry } from "../table/entry";

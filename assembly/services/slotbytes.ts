@@ -3,11 +3,11 @@
 import { STATE_RESULT_NUMBER } from "../abi";
 import { sizeOf } from "../heap/heap";
 import { Database } from "../keyspace/database";
+import { slotQueue } from "../keyspace/fieldschedule";
 import { externalBytes } from "../kinds/kind";
 import { Bucket, LINE, bucketAt } from "../table/bucket";
-import { TableRecord } from "../table/record";
-import { slotQueue } from "../keyspace/fieldschedule";
 import { Deadlines } from "../table/deadlines";
+import { TableRecord } from "../table/record";
 
 /** Number of elements of a large value to measure before extrapolating, as in MEMORY USAGE. */
 const SAMPLES: u32 = 5;

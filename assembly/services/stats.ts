@@ -17,13 +17,13 @@ import { USED, sizeOf } from "../heap/heap";
 import { CLASS, FREE, KIND, LARGE, Page, SLAB } from "../heap/pages";
 import { Database } from "../keyspace/database";
 import { find } from "../keyspace/slottable";
+import { freeEntry } from "../kinds/kind";
+import { copySet } from "../set/add";
+import { SetValue } from "../set/value";
 import { Bucket, bucketAt } from "../table/bucket";
 import { chainLength } from "../table/chain";
 import { Entry, isString } from "../table/entry";
-import { copySet } from "../set/add";
-import { SetValue } from "../set/value";
 import { TableRecord } from "../table/record";
-import { freeEntry } from "../kinds/kind";
 
 const WORD: u32 = 4;
 /** Result of `heapStats`: four summary words, then four words for each of up to 128 size classes. */

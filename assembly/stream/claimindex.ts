@@ -1,10 +1,10 @@
 // Lets the host build a large group's time index (streamstore/claimorder.ts) in steps, before the group's first
 // XREADGROUP CLAIM runs. Nothing here counts as an access to the key.
+import { STEP_ITEMS } from "../keyspace/steps";
 import { indexByTime, isTimeIndexComplete } from "../streamstore/claimorder";
 import { findGroup } from "../streamstore/groups";
 import { IdTree } from "../streamstore/idtree";
 import { Group } from "../streamstore/stream";
-import { STEP_ITEMS } from "../keyspace/steps";
 import { Args } from "../wire/args";
 import { peek, openedStream } from "./access";
 import { readingGroup } from "./delivery";

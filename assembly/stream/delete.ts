@@ -7,11 +7,11 @@ import {
   REFUSED_STREAM_ID,
   REFUSED_SYNTAX,
 } from "../abi";
+import { Events } from "../keyspace/events";
 import { acknowledge } from "../streamstore/groups";
 import { Name } from "../streamstore/names";
 import { removeEntry } from "../streamstore/remove";
 import { Stream } from "../streamstore/stream";
-import { Events } from "../keyspace/events";
 import { Args } from "../wire/args";
 import { Record } from "../wire/record";
 import { MAX_LINE_BYTES, Reply, replyArray, replyInteger } from "../wire/reply";

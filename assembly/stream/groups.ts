@@ -22,6 +22,8 @@ import {
   TYPE_STREAM,
 } from "../abi";
 import { parse, parsedInteger } from "../base/integers";
+import { Events } from "../keyspace/events";
+import { lookupWrite } from "../keyspace/expiry";
 import {
   acknowledge,
   addConsumer,
@@ -34,8 +36,6 @@ import {
 import { IdTree } from "../streamstore/idtree";
 import { UNKNOWN } from "../streamstore/lag";
 import { Consumer, Group, Stream } from "../streamstore/stream";
-import { Events } from "../keyspace/events";
-import { lookupWrite } from "../keyspace/expiry";
 import { Args, isWord } from "../wire/args";
 import { Record } from "../wire/record";
 import { MAX_LINE_BYTES, Reply, replyInteger, replyOk } from "../wire/reply";

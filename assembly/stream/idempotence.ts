@@ -20,6 +20,7 @@ import {
 import { parse, parsedInteger } from "../base/integers";
 import { isReplayed } from "../base/replay";
 import { hashHigh, xxh128 } from "../base/xxh128";
+import { Scratch } from "../heap/scratch";
 import { seekEntry } from "../streamstore/cursor";
 import {
   Idempotence,
@@ -29,7 +30,6 @@ import {
   Producer,
   releaseIfUnused,
 } from "../streamstore/producers";
-import { Scratch } from "../heap/scratch";
 import { Args, isWord } from "../wire/args";
 import { MAX_LINE_BYTES, Reply, replyOk } from "../wire/reply";
 import { openToWrite, openedStream } from "./access";

@@ -11,11 +11,11 @@ import {
   TYPE_STREAM,
 } from "../abi";
 import { parse, parsedInteger } from "../base/integers";
+import { Events } from "../keyspace/events";
 import { seekEntry } from "../streamstore/cursor";
 import { assign, hasRoomForIds } from "../streamstore/groups";
 import { findId } from "../streamstore/idtree";
 import { Group, Pending } from "../streamstore/stream";
-import { Events } from "../keyspace/events";
 import { Args, isWord } from "../wire/args";
 import { MAX_LINE_BYTES, Reply, replyInteger } from "../wire/reply";
 import { openToWrite, openedStream } from "./access";

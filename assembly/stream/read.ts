@@ -26,10 +26,10 @@ import {
 } from "../abi";
 import { slotOf } from "../base/crc16";
 import { parse, parsedInteger } from "../base/integers";
+import { lookup } from "../keyspace/expiry";
 import { Found, beginEntries, nextEntry, seekNewest } from "../streamstore/cursor";
 import { isIdBefore } from "../streamstore/idtree";
 import { Stream } from "../streamstore/stream";
-import { lookup } from "../keyspace/expiry";
 import { Args, isWord } from "../wire/args";
 import { isCompat8 } from "../wire/compat";
 import { NOT_OPEN, closeWithArray, closeWithMap, openReply } from "../wire/deferred";

@@ -16,12 +16,12 @@ import {
   REFUSED_STREAM_ID,
 } from "../abi";
 import { slotOf } from "../base/crc16";
+import { lookup } from "../keyspace/expiry";
 import { beginClaimable, nextClaimable } from "../streamstore/claimorder";
 import { Found, beginEntries, nextEntry, seekEntry } from "../streamstore/cursor";
 import { findConsumer, findGroup } from "../streamstore/groups";
 import { IdCell, endCell, seekAfter, seekId } from "../streamstore/idtree";
 import { Consumer, Group, Pending } from "../streamstore/stream";
-import { lookup } from "../keyspace/expiry";
 import { Args } from "../wire/args";
 import { isCompat8 } from "../wire/compat";
 import { NOT_OPEN, closeWithArray, openReply } from "../wire/deferred";

@@ -1,8 +1,8 @@
 // Decides, without examining entries, whether a trim under DELREF or ACKED needs a plan (trimplan.ts).
+import { STEP_ITEMS } from "../keyspace/steps";
 import { seekUpTo, weightBeforeFound } from "../streamstore/idtree";
 import { Names } from "../streamstore/names";
 import { Group, Stream } from "../streamstore/stream";
-import { STEP_ITEMS } from "../keyspace/steps";
 import { Args } from "../wire/args";
 import { peek, openedStream } from "./access";
 import { ACKED } from "./references";

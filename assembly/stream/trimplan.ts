@@ -10,6 +10,7 @@
 // There is one plan at a time. It contains no addresses, and any write to the stream invalidates it (access.ts).
 import { STATE_RECORD_LENGTH } from "../abi";
 import { hashOf } from "../base/siphash";
+import { STEP_ITEMS } from "../keyspace/steps";
 import { Found, beginPack, nextInPack } from "../streamstore/cursor";
 import { flagDeleted } from "../streamstore/entrypack";
 import { acknowledgeRange } from "../streamstore/groups";
@@ -27,7 +28,6 @@ import {
 import { Names } from "../streamstore/names";
 import { accountDeleted } from "../streamstore/remove";
 import { Group, Stream } from "../streamstore/stream";
-import { STEP_ITEMS } from "../keyspace/steps";
 import { Args } from "../wire/args";
 import { Record } from "../wire/record";
 import { peek, planBeforeWrite, openedStream } from "./access";

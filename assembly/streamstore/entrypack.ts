@@ -9,10 +9,10 @@
 // with the same field names stores only its values (second form). IDs are stored as deltas from the master
 // ID: the ID of the first entry, under which the stream indexes the listpack. The trailing element count
 // allows backward iteration. A deleted entry is only flagged, and stays until the whole listpack is freed.
-import { isIdBefore } from "./idtree";
-import { elementInteger, integerSize, readElement, writeInteger } from "../formats/listpackelement";
 import { Listpack, replaceBytes } from "../formats/listpack";
+import { elementInteger, integerSize, readElement, writeInteger } from "../formats/listpackelement";
 import { NewAddress, alloc, free, roundUp, sizeOf } from "../heap/heap";
+import { isIdBefore } from "./idtree";
 
 /** Entry flags. */
 export const DELETED: u32 = 1;

@@ -6,6 +6,7 @@
 // fails partway, the tree's contents are unchanged. Splits are arranged so that inserting ascending IDs
 // produces full nodes.
 import { alloc, free } from "../heap/heap";
+import { freeCellListpack, queueSubtree } from "./idrelease";
 import {
   ID_BYTES,
   INNER_CELL,
@@ -21,7 +22,6 @@ import {
   foundCell,
   foundLeaf,
 } from "./idtree";
-import { freeCellListpack, queueSubtree } from "./idrelease";
 
 /** Initial capacity of the root leaf, in cells. It doubles as needed. */
 const FIRST_CELLS: u32 = 2;

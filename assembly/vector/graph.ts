@@ -13,8 +13,8 @@
 //   baseLinks  by node: the `Links` of level 0
 //   marks      by node: the number of the last walk that visited it
 import { VECTOR_IP } from "../abi";
-import { alloc, free, sizeOf } from "../heap/heap";
 import { Column } from "../columns/column";
+import { alloc, free, sizeOf } from "../heap/heap";
 import { Links, MAX_M } from "./links";
 import { distanceBetween, l2MetricOf } from "./metrics";
 import { Ring, replaceInRing } from "./ring";

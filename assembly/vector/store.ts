@@ -6,8 +6,8 @@
 //   vectors     by node: the components
 //   owners      by node: an `Owner`
 //   firstNodes  by document: its first node + 1, or 0
-import { alloc } from "../heap/heap";
 import { Column } from "../columns/column";
+import { alloc } from "../heap/heap";
 import { distanceBetween, distancesToFour, squareOf, vectorBytesOf } from "./metrics";
 import { Ring, joinRing, leaveRing, replaceInRing, startRing } from "./ring";
 

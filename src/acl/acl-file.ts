@@ -1,6 +1,6 @@
 // The ACL file format, which is also the format of ACL LIST: one `user <name> <rule> ...` line per user. Words
 // are separated by spaces. Unlike in redis.conf, quotes are ordinary characters.
-import { describeInvisible, describeLookalike } from "../resp/lookalikes.ts";
+import { describeInvisible, describeLookalike } from "../base/lookalikes.ts";
 import type { AclEnvironment } from "./catalog.ts";
 import { RuleError } from "./rule-error.ts";
 import { UserRules } from "./user-rules.ts";

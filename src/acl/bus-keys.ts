@@ -1,6 +1,6 @@
 // Derives from a node's users whether its bus peers must authenticate, and with which keys. A key is the hash of a
 // password, because a node does not know the passwords of its users.
-import { bytesOf } from "../resp/byte-text.ts";
+import { bytesOf } from "../base/byte-text.ts";
 import type { Users } from "./users.ts";
 
 /**

@@ -21,7 +21,7 @@ export interface Catalog {
   readonly categories: ReadonlyMap<string, readonly AclCommand[]>;
 }
 
-/** What the meaning of a rule depends on. All text in this folder is a byte string (resp/byte-text.ts). */
+/** What the meaning of a rule depends on. All text in this folder is a byte string (base/byte-text.ts). */
 export interface AclEnvironment {
   readonly catalog: Catalog;
   /** `acl-pubsub-default`: a new selector starts with all channels. */

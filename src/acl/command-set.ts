@@ -1,6 +1,6 @@
 // The commands that a selector allows, and the rules that change them: `+get`, `-@admin`, `+select|0`.
-import { lowerAscii } from "../resp/ascii.ts";
-import { byteText } from "../resp/byte-text.ts";
+import { lowerAscii } from "../base/ascii.ts";
+import { byteText } from "../base/byte-text.ts";
 import type { AclCommand, AclEnvironment, Catalog } from "./catalog.ts";
 import { isModuleRule, isPeerOnlyRule } from "./peer-names.ts";
 import { hasSeparator, RuleError } from "./rule-error.ts";

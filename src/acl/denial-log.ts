@@ -1,5 +1,5 @@
 // ACL LOG: the latest denied requests and failed authentications.
-import { bytesOf, byteText } from "../resp/byte-text.ts";
+import { bytesOf, byteText } from "../base/byte-text.ts";
 
 export type DenialContext = "toplevel" | "multi" | "lua";
 

@@ -1,6 +1,6 @@
 // The key patterns or the channel patterns of a selector.
-import { bytesOf } from "../resp/byte-text.ts";
-import { Glob } from "../resp/glob.ts";
+import { bytesOf } from "../base/byte-text.ts";
+import { Glob } from "../base/glob.ts";
 import { hasSeparator, RuleError } from "./rule-error.ts";
 
 /** Access bits. A command that uses only a key's metadata (TYPE, EXISTS) needs a pattern, but neither bit. */

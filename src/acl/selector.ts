@@ -1,6 +1,6 @@
 // A selector is one set of commands, keys, channels and databases. A request is allowed if a single selector of
 // its user allows all of it.
-import { lowerAscii } from "../resp/ascii.ts";
+import { lowerAscii } from "../base/ascii.ts";
 import type { AclEnvironment } from "./catalog.ts";
 import { CommandSet } from "./command-set.ts";
 import { parseDatabases } from "./databases.ts";

@@ -1,8 +1,8 @@
 // The state that a user's rules produce: flags, passwords and selectors. Other modules cannot change it:
 // `with` returns a changed copy, so a list of rules is applied completely or not at all.
-import { lowerAscii } from "../resp/ascii.ts";
-import { bytesOf } from "../resp/byte-text.ts";
-import { quote, splitWords } from "../resp/words.ts";
+import { lowerAscii } from "../base/ascii.ts";
+import { bytesOf } from "../base/byte-text.ts";
+import { quote, splitWords } from "../base/words.ts";
 import type { AclEnvironment } from "./catalog.ts";
 import { RuleError } from "./rule-error.ts";
 import { Selector } from "./selector.ts";

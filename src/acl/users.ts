@@ -1,5 +1,5 @@
 // The users of a server, a sentinel or a proxy pool.
-import { bytesOf } from "../resp/byte-text.ts";
+import { bytesOf } from "../base/byte-text.ts";
 import type { AclEnvironment } from "./catalog.ts";
 import { databaseOfChannel } from "./databases.ts";
 import { READ_WRITE } from "./pattern-set.ts";

@@ -1,17 +1,17 @@
 // Manual failovers, in a cluster (`slotmesh failover`) and in a Sentinel set.
+import { count } from "../base/numbers.ts";
 import type { CommandLink } from "../client/command-link.ts";
 import { ignoreErrorReply, OperatorError } from "../client/errors.ts";
 import { pollUntil } from "../io/time/polling.ts";
 import type { Info } from "../resp/info-fields.ts";
-import { count } from "./text/numbers.ts";
-import type { OperatorUi } from "./operator-ui.ts";
 import type { Health } from "./health/health.ts";
 import { measureHealth } from "./health/measure.ts";
 import { findNode, isAlive, type LiveCluster, namesOf } from "./live-cluster.ts";
 import { countSlots, type NodeLine, viewOf } from "./node-view.ts";
+import type { OperatorUi } from "./operator-ui.ts";
+import { requirePinningOf } from "./pinned/guards.ts";
 import { healthInfoOf } from "./placement/sync.ts";
 import { requireTypesOf } from "./type-support.ts";
-import { requirePinningOf } from "./pinned/guards.ts";
 
 /** The nodes themselves abort a manual failover after five seconds. */
 const CLUSTER_WAIT = { intervalMs: 10, timeoutMs: 6000 };

@@ -1,8 +1,8 @@
 // Copies function libraries (FUNCTION LOAD) to a master that joins a cluster. Masters do not propagate
 // functions to each other.
-import { librariesIn } from "../client/replies.ts";
+import { bytesOf } from "../base/byte-text.ts";
 import type { CommandLink } from "../client/command-link.ts";
-import { bytesOf } from "../resp/byte-text.ts";
+import { librariesIn } from "../client/replies.ts";
 
 /** The code of a library need not be valid UTF-8. */
 type Server = Pick<CommandLink, "askBytes">;

@@ -1,12 +1,12 @@
 // Parses the output of CLUSTER NODES into a view (one node's knowledge of the cluster topology), and checks
 // and compares views.
 import { SLOT_COUNT } from "../../assembly/abi.ts";
+import { printableLine } from "../base/printable.ts";
+import { rangeText, type SlotRange } from "../base/slot-bitmap.ts";
 import type { Address } from "../client/address.ts";
 import { OperatorError } from "../client/errors.ts";
-import { rangeText, type SlotRange } from "../cluster/bus/slot-bitmap.ts";
-import { UNFILLED } from "../cluster/slot-table.ts";
 import type { Requester } from "../client/info.ts";
-import { printableLine } from "../resp/printable.ts";
+import { UNFILLED } from "../cluster/slot-table.ts";
 import { readClusterNodes } from "./listed-secrets.ts";
 
 export const ALL_SLOTS: SlotRange = { start: 0, end: SLOT_COUNT - 1 };

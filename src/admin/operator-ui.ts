@@ -1,5 +1,5 @@
 // The interface between an operation that changes a cluster and its operator.
-import { countOf, duration, grouped } from "./text/numbers.ts";
+import { countOf, duration, grouped } from "../base/numbers.ts";
 
 /** Maximum time that `cleanUp` may delay an interruption. */
 export const CLEANUP_TIMEOUT_MS = 5000;

@@ -1,6 +1,6 @@
 // Converts between each node's slot ranges and a table of the owner of each slot.
 import { SLOT_COUNT } from "../../assembly/abi.ts";
-import type { SlotRange } from "../cluster/bus/slot-bitmap.ts";
+import type { SlotRange } from "../base/slot-bitmap.ts";
 
 /** Returns the owner's ID for each slot. A later claim overrides an earlier one. */
 export function ownersOf(

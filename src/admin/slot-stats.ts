@@ -1,7 +1,7 @@
 // Reads CLUSTER SLOT-STATS from slotmesh, Redis and Valkey nodes, and enables its load statistics.
+import { type SlotRange, slotsIn } from "../base/slot-bitmap.ts";
 import type { CommandLink } from "../client/command-link.ts";
 import { ignoreReply } from "../client/errors.ts";
-import { type SlotRange, slotsIn } from "../cluster/bus/slot-bitmap.ts";
 import type { SlotMetric } from "../commands/administration.ts";
 import { fieldsOf, type ReplyValue } from "../resp/reply-reader.ts";
 import { ALL_SLOTS } from "./node-view.ts";

@@ -1,19 +1,19 @@
 // Collects the data that `slotmesh status` shows: the topology from one node's CLUSTER NODES, and each node's
 // statistics from its INFO. This also works with a cluster of redis-server nodes.
+import { sum } from "../base/numbers.ts";
 import { isSolo } from "../client/identify.ts";
 import { readClusterInfo } from "../client/info.ts";
 import { reasonOf } from "../io/reason.ts";
 import { type Info, isClusterOk, keyCountsIn, numberIn } from "../resp/info-fields.ts";
-import { sum } from "./text/numbers.ts";
 import { type Health, refusesWrites } from "./health/health.ts";
 import { measureHealth, readHealthInfo } from "./health/measure.ts";
-import { ALL_SLOTS, isUnreachable, type NodeLine, type NodeView, viewOf } from "./node-view.ts";
 import type { LiveCluster, LiveNode } from "./live-cluster.ts";
-import { type DifferingUsers, UserComparison } from "./users/comparison.ts";
+import { ALL_SLOTS, isUnreachable, type NodeLine, type NodeView, viewOf } from "./node-view.ts";
+import { locateDatabases } from "./pinned/databases.ts";
 import type { DatabaseLocation } from "./pinned/location.ts";
 import { placeNodes } from "./placement/survey.ts";
 import { findViolations } from "./placement/violations.ts";
-import { locateDatabases } from "./pinned/databases.ts";
+import { type DifferingUsers, UserComparison } from "./users/comparison.ts";
 
 /** Statistics that a node reports about itself. */
 export interface NodeStats {

@@ -6,9 +6,9 @@
 //
 // An offset counts the bytes of all earlier entries, without their headers. All writers therefore agree on the name of
 // the next entry, and a conditional write lets only one of them create it.
+import { bytesOf, byteText } from "../base/byte-text.ts";
+import { joinBytes } from "../base/copies.ts";
 import { digest } from "../io/hash.ts";
-import { bytesOf, byteText } from "../resp/byte-text.ts";
-import { joinBytes } from "../resp/copies.ts";
 import type { ListedObject } from "./store.ts";
 
 export const FORMAT = 1;

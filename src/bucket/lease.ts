@@ -4,9 +4,9 @@
 // A new server cannot simply wait, because a platform stops the old instance only when the new one is ready. It
 // therefore writes its name into the lease as the successor. The current writer finds that request at its next
 // renewal, ships its last writes and releases the lease.
+import { printableLine } from "../base/printable.ts";
 import { monotonicMs, nowMs, pause } from "../io/clock.ts";
 import { randomHex } from "../io/random.ts";
-import { printableLine } from "../resp/printable.ts";
 import { type Bucket, ignoreBucketError, isTransient } from "./bucket.ts";
 import { FORMAT, LEASE_KEY, WRITER_ID_BYTES } from "./layout.ts";
 import { BucketError, type StoredObject, type WriteCondition } from "./store.ts";

@@ -1,5 +1,5 @@
 // Reads and writes objects of any size with bounded memory, in several requests at a time.
-import { joinBytes } from "../resp/copies.ts";
+import { joinBytes } from "../base/copies.ts";
 import { type Bucket, ignoreBucketError } from "./bucket.ts";
 import { BucketError } from "./store.ts";
 

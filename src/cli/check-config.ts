@@ -1,16 +1,8 @@
 // Implements `slotmesh check-config`: validates a configuration without starting anything, and reports all
 // errors at once, each with its location.
-import { columns } from "../admin/text/table.ts";
+import { toUnicode } from "../base/byte-text.ts";
+import { columns } from "../base/table.ts";
 import { commandTable } from "../commands/families.ts";
-import {
-  absolute,
-  checkDirectoryAccess,
-  directoryOf,
-  DiskError,
-  exists,
-  pathAndReasonOf,
-} from "../io/disk.ts";
-import { toUnicode } from "../resp/byte-text.ts";
 import { type Config, NO_TLS_PORT } from "../config/config.ts";
 import { DESCRIPTIONS } from "../config/descriptions.ts";
 import type { Name } from "../config/directives.ts";
@@ -20,9 +12,17 @@ import { renameCommands } from "../config/renamed-commands.ts";
 import { withShared } from "../config/shared/stored.ts";
 import { SYSTEM_SOURCES, configure, type Mode, type Sources } from "../config/start.ts";
 import { loadTlsContext } from "../config/tls.ts";
-import { TlsSettingError } from "../io/tls/settings.ts";
 import { configuredUsers } from "../config/users.ts";
+import {
+  absolute,
+  checkDirectoryAccess,
+  directoryOf,
+  DiskError,
+  exists,
+  pathAndReasonOf,
+} from "../io/disk.ts";
 import { StartError } from "../io/serving/start-error.ts";
+import { TlsSettingError } from "../io/tls/settings.ts";
 
 interface Entry {
   readonly text: string;

@@ -1,15 +1,15 @@
 // Implements `daemonize yes`. The original process spawns a background process that runs the node. The
 // original process exits when the background process has loaded its data or has reported an error. Only the
 // background process loads the server's modules.
-import { canStartDaemons, startDaemon } from "../io/children.ts";
-import { absolute } from "../io/disk.ts";
-import { ownCommand } from "../io/process.ts";
-import { toUnicode } from "../resp/byte-text.ts";
+import { toUnicode } from "../base/byte-text.ts";
+import { quoteIfNeeded } from "../base/words.ts";
 import { readArguments } from "../config/arguments.ts";
 import type { Config } from "../config/config.ts";
 import { readFileLines } from "../config/lines.ts";
+import { canStartDaemons, startDaemon } from "../io/children.ts";
+import { absolute } from "../io/disk.ts";
+import { ownCommand } from "../io/process.ts";
 import { StartError } from "../io/serving/start-error.ts";
-import { quoteIfNeeded } from "../resp/words.ts";
 import { describeExit } from "./describe-exit.ts";
 
 /**

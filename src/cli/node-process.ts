@@ -1,10 +1,17 @@
 // Runs a node as a standalone process. Handles signals, exit codes, the PID file, the process title, and
 // readiness notifications to systemd or upstart.
+import { toUnicode } from "../base/byte-text.ts";
+import type { Config } from "../config/config.ts";
+import { withMemoryAdvice } from "../config/start.ts";
+import { titleOf } from "../config/title.ts";
+import { VERSION } from "../config/version.ts";
 import { chooseEngine, chosenEngine, type EngineBuild } from "../engine/binary.ts";
 import { onParentExit, onRelayedSignal, onParentMessage, initialMessages } from "../io/children.ts";
 import { after, every, processMs, steadyMs } from "../io/clock.ts";
 import { absolute, DiskError, problemOf, readText, remove, replaceFile, setMode } from "../io/disk.ts";
 import { bunHeap, NodeGarbageLimiter } from "../io/memory/garbage.ts";
+import { writeBatch } from "../io/output/write-batch.ts";
+import { enablePoller, listenToGroups, poller } from "../io/poller/process-poller.ts";
 import {
   canSetProcessTitle,
   exit,
@@ -24,23 +31,16 @@ import {
   notifySystemd,
   notifyUpstart,
 } from "../io/service-manager.ts";
-import { enablePoller, listenToGroups, poller } from "../io/poller/process-poller.ts";
-import { writeBatch } from "../io/output/write-batch.ts";
-import { toUnicode } from "../resp/byte-text.ts";
-import type { Config } from "../config/config.ts";
-import { withMemoryAdvice } from "../config/start.ts";
 import { isLoopbackBind } from "../io/serving/addresses.ts";
 import { StartError } from "../io/serving/start-error.ts";
-import { titleOf } from "../config/title.ts";
-import { CRASH_EXIT_CODE } from "../server/introspection/crash-report.ts";
 import { DiskFailure, SimulatedFailure } from "../server/base/status.ts";
-import { Node } from "../server/node.ts";
+import { CRASH_EXIT_CODE } from "../server/introspection/crash-report.ts";
 import { signalRequest } from "../server/lifecycle/shutdown.ts";
-import { VERSION } from "../config/version.ts";
-import { provideEngine } from "./engine-build.ts";
+import { Node } from "../server/node.ts";
 import { SIMULATE_DATA_LOSS } from "./chaos/data-loss.ts";
-import { WarmUp } from "./warm-up/warm-up.ts";
 import type { NetworkFaultMessage } from "./chaos/node-network.ts";
+import { provideEngine } from "./engine-build.ts";
+import { WarmUp } from "./warm-up/warm-up.ts";
 
 /** The exit code of redis-sentinel after SENTINEL SIMULATE-FAILURE. */
 const SIMULATED_EXIT_CODE = 99;

@@ -1,10 +1,12 @@
 // Dispatches every subcommand except `server` and `sentinel`, which main.ts handles directly to keep their
 // startup fast. Each subcommand's code is imported on demand.
+import { toUnicode } from "../base/byte-text.ts";
 import { BucketError } from "../bucket/store.ts";
 import { OperatorError } from "../client/errors.ts";
 import { FatalConfigError } from "../config/lines.ts";
+import { suggestion } from "../config/nearest.ts";
+import { VERSION } from "../config/version.ts";
 import { DiskError, exists, pathAndReasonOf } from "../io/disk.ts";
-import { StartError } from "../io/serving/start-error.ts";
 import {
   canSetProcessTitle,
   exit,
@@ -15,9 +17,7 @@ import {
   setProcessTitle,
 } from "../io/process.ts";
 import { runtime } from "../io/runtime.ts";
-import { toUnicode } from "../resp/byte-text.ts";
-import { suggestion } from "../config/nearest.ts";
-import { VERSION } from "../config/version.ts";
+import { StartError } from "../io/serving/start-error.ts";
 import {
   type CommandName,
   COMMANDS,

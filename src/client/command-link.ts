@@ -1,12 +1,12 @@
 // The promise interface to RespClient, for the code that starts, administers, watches or copies a deployment.
 // Requests reject with a NodeReplyError or a ConnectionError (see errors.ts).
-import { retryWhile } from "../io/time/polling.ts";
+import { byteText } from "../base/byte-text.ts";
+import { joinBytes } from "../base/copies.ts";
+import { printableLine } from "../base/printable.ts";
 import { steadyMs } from "../io/clock.ts";
-import { byteText } from "../resp/byte-text.ts";
-import { joinBytes } from "../resp/copies.ts";
+import { retryWhile } from "../io/time/polling.ts";
 import type { Part } from "../resp/encode.ts";
 import { ReplyError, withoutArguments } from "../resp/errors.ts";
-import { printableLine } from "../resp/printable.ts";
 import type { RawReply, ReplyReader, ReplyValue } from "../resp/reply-reader.ts";
 import { RequestWriter } from "../resp/request-writer.ts";
 import { ConnectionError, isErrorReply, NodeReplyError } from "./errors.ts";

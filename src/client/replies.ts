@@ -1,7 +1,7 @@
 // Checks the form of replies, and reads the replies that several tools request.
-import { fieldsOf, type RawReply, type ReplyValue } from "../resp/reply-reader.ts";
-import { byteText } from "../resp/byte-text.ts";
+import { byteText } from "../base/byte-text.ts";
 import { ReplyError } from "../resp/errors.ts";
+import { fieldsOf, type RawReply, type ReplyValue } from "../resp/reply-reader.ts";
 import { OperatorError } from "./errors.ts";
 
 export const isError = (reply: RawReply | undefined): reply is ReplyError => reply instanceof ReplyError;

@@ -1,18 +1,18 @@
 // The outbound RESP client: one connection to one server, with AUTH, timeouts and pipelining. Callbacks run
 // synchronously from socket events, in the fault domain that created the client. To reconnect, create a new
 // client. See command-link.ts for a promise interface.
-import { connectTo, type Endpoint } from "./address.ts";
-import { Fifo } from "./fifo.ts";
+import { bytesOf } from "../base/byte-text.ts";
 import { after, type Timer } from "../io/clock.ts";
 import { contained } from "../io/fault-domain.ts";
 import { reasonOf } from "../io/reason.ts";
 import { formatAddress } from "../io/serving/addresses.ts";
 import type { Connection } from "../io/sockets.ts";
-import { bytesOf } from "../resp/byte-text.ts";
 import { encodeRequest, type Part } from "../resp/encode.ts";
 import { NO_PASSWORD, ReplyError } from "../resp/errors.ts";
 import { ReplyReader } from "../resp/reply-reader.ts";
 import { toolNameAt } from "../resp/tool-name.ts";
+import { connectTo, type Endpoint } from "./address.ts";
+import { Fifo } from "./fifo.ts";
 
 export interface Target extends Endpoint {
   readonly username?: Part | undefined;

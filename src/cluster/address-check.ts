@@ -10,9 +10,9 @@
 //
 // A node in conflict does not answer the PINGs. A reply would make the peers drop the address. They would then not
 // contact the next empty node there, and Redis peers would never fail the dead member over.
-import { FOREIGN_BUS } from "./bus/transport.ts";
+import { slotRanges } from "../base/slot-bitmap.ts";
 import { FLAG_LIGHT_HEADER, type Header } from "./bus/message.ts";
-import { slotRanges } from "./bus/slot-bitmap.ts";
+import { FOREIGN_BUS } from "./bus/transport.ts";
 import { senderAddress } from "./links.ts";
 import type { Link } from "./state/link.ts";
 import type { StepContext } from "./step-context.ts";

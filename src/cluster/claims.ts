@@ -6,22 +6,17 @@
 // A master is "up to date" (`state.isCurrent`) if it has been in contact with a majority of the masters for
 // long enough to learn of any failover. `step` is the context of the event being handled (see
 // step-context.ts).
-import { pinnedDatabaseOf } from "../engine/pinned-slots.ts";
 import {
-  FLAG_NOADDR,
-  FLAG_NOFAILOVER,
-  type BusMessage,
-  type Header,
+  bitmapsEqual,
+  countSlots,
+  forEachSlotNotIn,
+  isSubset,
   type SlotBitmap,
-} from "./bus/message.ts";
-import { hasNextEpoch } from "./packet-validation.ts";
-import { postponeDemotion, resumeDemotions } from "./gossip/demotions.ts";
-import { broadcastPong } from "./gossip/heartbeats.ts";
-import { noteLost, noteReplaced } from "./lost-slots.ts";
-import { hasFailed, addFlags, dropFlags, isMaster, isReplica, setAddress, type ClusterNode } from "./node.ts";
-import { RESTART_DELAY_MS } from "./health.ts";
-import { senderAddress, openLink } from "./links.ts";
-import { becomeReplicaOf, replicateFromMaster } from "./roles.ts";
+  slotRanges,
+  slotsIn,
+} from "../base/slot-bitmap.ts";
+import { pinnedDatabaseOf } from "../engine/pinned-slots.ts";
+import { FLAG_NOADDR, FLAG_NOFAILOVER, type BusMessage, type Header } from "./bus/message.ts";
 import {
   replicateSuccessor,
   isBeingReplaced,
@@ -31,17 +26,17 @@ import {
   replicateFromGrandmaster,
   replicateUnnoticedSuccessor,
 } from "./failover/successor.ts";
+import { postponeDemotion, resumeDemotions } from "./gossip/demotions.ts";
+import { broadcastPong } from "./gossip/heartbeats.ts";
+import { RESTART_DELAY_MS } from "./health.ts";
+import { senderAddress, openLink } from "./links.ts";
+import { noteLost, noteReplaced } from "./lost-slots.ts";
+import { hasFailed, addFlags, dropFlags, isMaster, isReplica, setAddress, type ClusterNode } from "./node.ts";
+import { hasNextEpoch } from "./packet-validation.ts";
+import { becomeReplicaOf, replicateFromMaster } from "./roles.ts";
 import { adoptSlots, UNFILLED } from "./slot-table.ts";
 import { keepsKeys } from "./solo.ts";
 import { checkClaims, markDeparted, openImport } from "./stale-keys.ts";
-import {
-  bitmapsEqual,
-  countSlots,
-  forEachSlotNotIn,
-  isSubset,
-  slotRanges,
-  slotsIn,
-} from "./bus/slot-bitmap.ts";
 import type { ClusterState } from "./state.ts";
 import type { Link } from "./state/link.ts";
 import type { StepContext } from "./step-context.ts";

@@ -8,13 +8,13 @@
 //
 // A master with in-sync replicas resumes immediately, because fences protect its writes
 // (failover/write-acks/fencing.ts).
-import { slotRanges, slotsIn } from "./bus/slot-bitmap.ts";
+import { slotRanges, slotsIn } from "../base/slot-bitmap.ts";
+import { ASK_EVERY_MS, requestStatus, sendToPeer } from "./failover/write-acks/messages.ts";
+import { resumeAfterAbort } from "./failover/manual-failover.ts";
 import { ping } from "./gossip/heartbeats.ts";
 import { type ClusterNode, hasFailed } from "./node.ts";
 import { canBeElected, reserveEpoch, useEpoch } from "./requests/reservations.ts";
 import type { StepContext } from "./step-context.ts";
-import { resumeAfterAbort } from "./failover/manual-failover.ts";
-import { ASK_EVERY_MS, requestStatus, sendToPeer } from "./failover/write-acks/messages.ts";
 
 /** Master: advances the abort. Call at every tick, and when a reply or a vote may complete it. */
 export function driveAbort(step: StepContext): void {

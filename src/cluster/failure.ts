@@ -9,8 +9,8 @@
 // A "stall" is a period in which the local process did not run, for example because it was suspended. `step`
 // is the context of the event being handled (see step-context.ts).
 import { FLAG_FAIL, FLAG_PFAIL, type NodeId } from "./bus/message.ts";
-import { isVoter } from "./failover/majority.ts";
 import { sendToPeer } from "./failover/write-acks/messages.ts";
+import { isVoter } from "./failover/majority.ts";
 import { cancelDelayedFail, broadcastFail } from "./gossip/fail-broadcast.ts";
 import {
   addFlags,

@@ -1,5 +1,5 @@
 // The invariants of one node's cluster state machine, which tests check after every step.
-import { invariant } from "../resp/invariant.ts";
+import { invariant } from "../base/invariant.ts";
 import type { ClusterEffect } from "./events.ts";
 import { pausesWrites } from "./failover/manual-failover.ts";
 import { isMaster } from "./node.ts";

@@ -31,24 +31,9 @@
 //   master goes up or down, and before each tick to update the offset. Also send it as soon as writes are
 //   paused after `pauseWrites` (with the final offset and `writesPaused`), and whenever a replica's offset
 //   changes during a manual failover.
-import { stepChecks } from "../resp/invariant.ts";
-import { checkInvariants } from "./invariants.ts";
-import { answerRequest } from "./requests/handlers.ts";
-import { RunningClock } from "./clock.ts";
-import { validatePacket } from "./packet-validation.ts";
-import { ageElection, driveElection } from "./failover/election.ts";
-import type { ClusterEffect, ClusterEvent } from "./events.ts";
-import { attributesForRemoved } from "./gossip/attributes.ts";
-import { broadcastPong, sendHeartbeat, sendNews } from "./gossip/heartbeats.ts";
-import { onResolved } from "./gossip/hostnames.ts";
-import { sendProbe } from "./gossip/probes.ts";
-import { Health } from "./health.ts";
-import { endRecovery, mustRecover } from "./failover/write-acks/recovery.ts";
-import { handleSyncRequest } from "./failover/write-acks/rivals.ts";
-import { clearSiblingStatuses } from "./failover/write-acks/eligibility.ts";
-import { answerCandidates, unfence, restoreFence } from "./failover/write-acks/fencing.ts";
-import { connectOrWait, onLinkUp, onLinkLost, openLink } from "./links.ts";
-import { abortElections, ageManual, checkCaughtUp, pingSuccessor } from "./failover/manual-failover.ts";
+import { stepChecks } from "../base/invariant.ts";
+import { slotsIn } from "../base/slot-bitmap.ts";
+import { noteRejectedLink, startAddressCheck } from "./address-check.ts";
 import {
   FLAG_FAIL,
   FLAG_HANDSHAKE,
@@ -58,16 +43,34 @@ import {
   type LinkId,
   type NodeId,
 } from "./bus/message.ts";
+import { addSubscription } from "./bus/pubsub.ts";
+import { RunningClock } from "./clock.ts";
+import type { ClusterEffect, ClusterEvent } from "./events.ts";
+import { ageElection, driveElection } from "./failover/election.ts";
+import { abortElections, ageManual, checkCaughtUp, pingSuccessor } from "./failover/manual-failover.ts";
+import { ageShardChange, restoreShardChange } from "./failover/successor.ts";
+import { clearSiblingStatuses } from "./failover/write-acks/eligibility.ts";
+import { answerCandidates, unfence, restoreFence } from "./failover/write-acks/fencing.ts";
+import { endRecovery, mustRecover } from "./failover/write-acks/recovery.ts";
+import { handleSyncRequest } from "./failover/write-acks/rivals.ts";
+import { attributesForRemoved } from "./gossip/attributes.ts";
+import { broadcastPong, sendHeartbeat, sendNews } from "./gossip/heartbeats.ts";
+import { onResolved } from "./gossip/hostnames.ts";
+import { sendProbe } from "./gossip/probes.ts";
+import { Health } from "./health.ts";
+import { intern } from "./interning.ts";
+import { checkInvariants } from "./invariants.ts";
+import { connectOrWait, onLinkUp, onLinkLost, openLink } from "./links.ts";
 import { addFlags, type ClusterNode, hasFailed, isMaster, isReplica, setAddress } from "./node.ts";
 import type { NodesConf, SavedNode } from "./nodes-conf.ts";
 import type { ClusterOptions, KeyspaceView, Random } from "./options.ts";
+import { validatePacket } from "./packet-validation.ts";
 import { handlePacket } from "./packets.ts";
-import { intern } from "./interning.ts";
-import { addSubscription } from "./bus/pubsub.ts";
+import { answerRequest } from "./requests/handlers.ts";
 import type { Answer, ClusterRequest } from "./requests/request.ts";
 import { replicateFromMaster } from "./roles.ts";
 import { RouteTable } from "./route.ts";
-import { slotsIn } from "./bus/slot-bitmap.ts";
+import { UNFILLED } from "./slot-table.ts";
 import { endSolo, isAlone, settleSlotsWithKeys, settleWhenDue } from "./solo.ts";
 import {
   noteReplicatedImports,
@@ -76,11 +79,8 @@ import {
   verifyMovedSlots,
 } from "./stale-keys.ts";
 import { ClusterState, randomId, type ReplicationFacts } from "./state.ts";
-import { ageShardChange, restoreShardChange } from "./failover/successor.ts";
-import { tick } from "./tick.ts";
-import { UNFILLED } from "./slot-table.ts";
 import { StepContext, UNSOLICITED_PONGS_PER_TICK } from "./step-context.ts";
-import { noteRejectedLink, startAddressCheck } from "./address-check.ts";
+import { tick } from "./tick.ts";
 
 export interface ClusterMachine {
   /** The current state, read by CLUSTER replies and by routing. */

@@ -1,5 +1,5 @@
 // The record that is kept for each known cluster node, including the local node, and helpers for its flags.
-import type { StreamPosition } from "./state/handovers.ts";
+import { emptyBitmap, type SlotBitmap } from "../base/slot-bitmap.ts";
 import {
   FLAG_FAIL,
   FLAG_HANDSHAKE,
@@ -13,10 +13,9 @@ import {
   type LinkId,
   type IndexBuildState,
   type NodeId,
-  type SlotBitmap,
 } from "./bus/message.ts";
 import { intern } from "./interning.ts";
-import { emptyBitmap } from "./bus/slot-bitmap.ts";
+import type { StreamPosition } from "./state/handovers.ts";
 
 /**
  * The replica of a failed master that the local node voted for. For the duration of an election, the local node denies

@@ -31,7 +31,8 @@
 //   `unchecked 1` means that this new solo node is still waiting for a cluster's PINGs.
 //
 // Of the fields that newer servers write after the hostname, only `shard-id` is read.
-import { competingCandidatesOf } from "./failover/write-acks/fencing.ts";
+import { SLOT_COUNT } from "../../assembly/abi.ts";
+import { rangeText, type SlotBitmap, type SlotRange, slotRanges } from "../base/slot-bitmap.ts";
 import {
   FLAG_FAIL,
   FLAG_HANDSHAKE,
@@ -42,17 +43,15 @@ import {
   FLAG_PFAIL,
   FLAG_REPLICA,
   type NodeId,
-  type SlotBitmap,
 } from "./bus/message.ts";
-import { isInHandshake, isMaster, isReplica, type ClusterNode } from "./node.ts";
-import { BUS_OFFSET } from "./options.ts";
-import { rangeText, slotRanges, type SlotRange } from "./bus/slot-bitmap.ts";
-import { SLOT_COUNT } from "../../assembly/abi.ts";
-import type { ClusterState } from "./state.ts";
-import type { SavedShardChange } from "./state/failover.ts";
 import { candidatesOf } from "./failover/manual-failover.ts";
 import { promotedMember } from "./failover/successor.ts";
+import { competingCandidatesOf } from "./failover/write-acks/fencing.ts";
+import { isInHandshake, isMaster, isReplica, type ClusterNode } from "./node.ts";
+import { BUS_OFFSET } from "./options.ts";
 import { type ClientOrigin, ipFor, portFor } from "./requests/client-address.ts";
+import type { ClusterState } from "./state.ts";
+import type { SavedShardChange } from "./state/failover.ts";
 
 /** Flag names in output order. The protocol uses `slave` for a replica. */
 const FLAG_NAMES = [

@@ -1,16 +1,8 @@
 // Dispatches incoming cluster bus packets by type, like Redis's clusterProcessPacket. The protocol decisions
 // are made in the modules that this file calls. A "link" is one cluster bus connection, and is "outbound" if
 // this node opened it. A "heartbeat" is a PING, PONG or MEET.
-import { byteText } from "../resp/byte-text.ts";
-import { handleAuthAck, handleElectionDenied } from "./failover/election.ts";
-import { handleReinstate, handleVoteNotice, noteOwnFlags } from "./failover/reinstatement.ts";
-import { handleAuthRequest, handleConcession } from "./failover/voting.ts";
-import { handleFail, clearFailureIfNeeded } from "./failure.ts";
-import { applyClaims, applyHeader, handleUpdate, updateAddress, updateOtherPort } from "./claims.ts";
-import { broadcastPong, recordResponder, ping, sendHeartbeat } from "./gossip/heartbeats.ts";
-import { admitPeer, completeHandshake, isExpectedPeer, confirmJoin } from "./gossip/handshake.ts";
-import { applyExtensions, applyGossip } from "./gossip/gossip-section.ts";
-import { answerProbe, handleProbeReply, isProbeRequest } from "./gossip/probes.ts";
+import { byteText } from "../base/byte-text.ts";
+import { type Body, type BusMessage, type Header, type InterestBody, type LinkId } from "./bus/message.ts";
 import {
   isSlotmeshMessage,
   KINDS,
@@ -18,25 +10,41 @@ import {
   parseInSyncList,
   parseShardQuorum,
 } from "./failover/write-acks/messages.ts";
-import {
-  handleStatusRequest,
-  handleOutcomeRequest,
-  handleStatusReply,
-} from "./failover/write-acks/eligibility.ts";
-import { handleTakeOver } from "./failover/write-acks/recovery.ts";
+import { handleInterest } from "./bus/pubsub.ts";
+import { applyClaims, applyHeader, handleUpdate, updateAddress, updateOtherPort } from "./claims.ts";
 import { driveAbort } from "./failover-abort.ts";
+import { handleAuthAck, handleElectionDenied } from "./failover/election.ts";
 import { handleInvitation } from "./failover/failover-invitation.ts";
-import { releaseFence } from "./failover/write-acks/fencing.ts";
-import { claimInbound } from "./links.ts";
 import {
   driveManual,
   handleAbort,
   handleManualStart,
   handlePausedMaster,
 } from "./failover/manual-failover.ts";
-import { type Body, type BusMessage, type Header, type InterestBody, type LinkId } from "./bus/message.ts";
+import { handleReinstate, handleVoteNotice, noteOwnFlags } from "./failover/reinstatement.ts";
+import { handleAuthRequest, handleConcession } from "./failover/voting.ts";
+import {
+  handleStatusRequest,
+  handleOutcomeRequest,
+  handleStatusReply,
+} from "./failover/write-acks/eligibility.ts";
+import { releaseFence } from "./failover/write-acks/fencing.ts";
+import { handleTakeOver } from "./failover/write-acks/recovery.ts";
+import { handleFail, clearFailureIfNeeded } from "./failure.ts";
+import { applyAttributes, attributesFor, dialectOf } from "./gossip/attributes.ts";
+import { applyExtensions, applyGossip } from "./gossip/gossip-section.ts";
+import { admitPeer, completeHandshake, isExpectedPeer, confirmJoin } from "./gossip/handshake.ts";
+import { broadcastPong, recordResponder, ping, sendHeartbeat } from "./gossip/heartbeats.ts";
+import { answerProbe, handleProbeReply, isProbeRequest } from "./gossip/probes.ts";
+import {
+  countMessage,
+  handleHandoverReport,
+  handleMarker,
+  handleMarkerRequest,
+  handleMarkerSeen,
+} from "./handover.ts";
+import { claimInbound } from "./links.ts";
 import { type BusDialect, hasNoAddress, isInHandshake, type ClusterNode } from "./node.ts";
-import { handleInterest } from "./bus/pubsub.ts";
 import {
   handleCancellation,
   handleGrant,
@@ -46,14 +54,6 @@ import {
 } from "./requests/reservations.ts";
 import type { Link } from "./state/link.ts";
 import type { StepContext } from "./step-context.ts";
-import { applyAttributes, attributesFor, dialectOf } from "./gossip/attributes.ts";
-import {
-  countMessage,
-  handleHandoverReport,
-  handleMarker,
-  handleMarkerRequest,
-  handleMarkerSeen,
-} from "./handover.ts";
 
 type Heartbeat = Extract<Body, { type: "ping" | "pong" | "meet" }>;
 

@@ -1,11 +1,11 @@
 // Changes this node's own role: becoming a replica, switching to another master, and promotion to master.
-import { portOf } from "./options.ts";
-import { forEachSlot, slotRanges, slotsIn } from "./bus/slot-bitmap.ts";
+import { forEachSlot, slotRanges, slotsIn } from "../base/slot-bitmap.ts";
+import { endManual } from "./failover/manual-failover.ts";
 import { withdraw } from "./failover/write-acks/eligibility.ts";
 import { releaseFenceForWinner } from "./failover/write-acks/fencing.ts";
-import { endManual } from "./failover/manual-failover.ts";
 import { broadcastPong } from "./gossip/heartbeats.ts";
 import { type ClusterNode, isMaster, isReplica } from "./node.ts";
+import { portOf } from "./options.ts";
 import { markDeparted, markMovedSlotsUnverified } from "./stale-keys.ts";
 import { NOTHING_REPLICATED } from "./state.ts";
 import type { StepContext } from "./step-context.ts";

@@ -2,10 +2,9 @@
 // `RouteTable.serveHere` settles most requests. `route` handles the rest: redirections, migrating and
 // importing slots, and a cluster that is down.
 import { SLOT_COUNT } from "../../assembly/abi.ts";
+import { emptyBitmap, forEachSlotNotIn, fullBitmap, hasSlot, type SlotBitmap } from "../base/slot-bitmap.ts";
 import { SLOT_IS_OPEN } from "../resp/bound-connection.ts";
-import type { SlotBitmap } from "./bus/message.ts";
 import { isMaster, isReplica, type ClusterNode } from "./node.ts";
-import { emptyBitmap, forEachSlotNotIn, fullBitmap, hasSlot } from "./bus/slot-bitmap.ts";
 import { type ClientOrigin, hostFor, portFor } from "./requests/client-address.ts";
 import { UNFILLED } from "./slot-table.ts";
 import type { ClusterState } from "./state.ts";

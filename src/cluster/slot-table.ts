@@ -11,8 +11,6 @@
 //   shard. Keys of the slot that remain on this node are stale.
 // - unverified: the slot is departed, and this node may still have stale keys in it.
 import { SLOT_COUNT } from "../../assembly/abi.ts";
-import { FLAG_MYSELF, type NodeId, type SlotBitmap } from "./bus/message.ts";
-import type { ClusterNode } from "./node.ts";
 import {
   addSlot,
   emptyBitmap,
@@ -21,9 +19,12 @@ import {
   hasSlot,
   removeShared,
   removeSlot,
+  type SlotBitmap,
   type SlotRange,
-} from "./bus/slot-bitmap.ts";
+} from "../base/slot-bitmap.ts";
+import { FLAG_MYSELF, type NodeId } from "./bus/message.ts";
 import { SlotMap, SlotSet } from "./bus/slot-map.ts";
+import type { ClusterNode } from "./node.ts";
 import { PassedOffsets } from "./state/passed-offsets.ts";
 
 /** An import is `complete` if the master owned the slot when it logged the keys, as in an atomic migration. */

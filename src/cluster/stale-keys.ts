@@ -22,15 +22,15 @@
 //
 // A master may also have keys only because it delays their deletion, after a restart or in lost-slots.ts. It
 // announces such slots as stale in the replication stream, and a promoted replica treats them as unverified.
-import type { Header, NodeId, SlotBitmap } from "./bus/message.ts";
-import { hasSlot, rangesOf, rangeText } from "./bus/slot-bitmap.ts";
+import { hasSlot, rangesOf, rangeText, type SlotBitmap } from "../base/slot-bitmap.ts";
+import type { Header, NodeId } from "./bus/message.ts";
 import { hasNeverSynced } from "./failover/validity.ts";
 import { ping } from "./gossip/heartbeats.ts";
 import { watchRemainingKeys } from "./lost-slots.ts";
 import { type ClusterNode, isMaster, isReplica } from "./node.ts";
+import type { ImportProgress } from "./slot-table.ts";
 import type { ReplicationFacts } from "./state.ts";
 import type { StepContext } from "./step-context.ts";
-import type { ImportProgress } from "./slot-table.ts";
 
 /**
  * Placeholder in `slots.unverified` until a heartbeat of the master supplies the replication offset that this

@@ -5,14 +5,14 @@
 //
 // A "tick" is the timer event that occurs every 100 ms. A "link" is one cluster bus connection. A
 // "checkpoint" is a copy of the state, to which the step is rolled back if nodes.conf cannot be saved.
-import type { ClusterEffect, LogLevel } from "./events.ts";
+import { removeSlot } from "../base/slot-bitmap.ts";
 import type { Body, BusMessage, Header, LinkId } from "./bus/message.ts";
-import { removeSlot } from "./bus/slot-bitmap.ts";
-import { type ClusterState, isOffsetFinal } from "./state.ts";
+import { takeCheckpoint, takeSlotCheckpoint } from "./checkpoint.ts";
+import type { ClusterEffect, LogLevel } from "./events.ts";
 import type { ClusterNode } from "./node.ts";
 import type { KeyspaceView } from "./options.ts";
-import { takeCheckpoint, takeSlotCheckpoint } from "./checkpoint.ts";
 import { shareSlots } from "./slot-table.ts";
+import { type ClusterState, isOffsetFinal } from "./state.ts";
 
 /** Work that handlers have requested for the end of the step. */
 interface PendingWork {

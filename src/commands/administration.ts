@@ -14,7 +14,7 @@ export interface Clients {
 
 /**
  * Read access to the config directives (see config/directives.ts). Names and values are latin1 strings
- * with one character per byte (see resp/byte-text.ts).
+ * with one character per byte (see base/byte-text.ts).
  */
 export interface Configuration {
   readonly mode: "sentinel" | "cluster" | "standalone";

@@ -1,5 +1,5 @@
 // What the HOTKEYS command needs from the server.
-import type { SlotBitmap } from "../cluster/bus/message.ts";
+import type { SlotBitmap } from "../base/slot-bitmap.ts";
 
 /** The largest COUNT and DURATION of HOTKEYS START. */
 export const MAX_HOT_KEYS = 64;

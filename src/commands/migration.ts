@@ -1,12 +1,12 @@
 // The interfaces through which command handlers move keys between nodes: key by key (MIGRATE and RESTORE), or
 // by atomic slot migration.
-import type { MovingKeys } from "../engine/moving-keys.ts";
-import type { Client } from "./context.ts";
-import type { SteppedRestore } from "../engine/stepped-restore.ts";
+import type { SlotRange } from "../base/slot-bitmap.ts";
 import type { NodeId } from "../cluster/bus/message.ts";
-import type { SlotRange } from "../cluster/bus/slot-bitmap.ts";
 import type { SlotMove } from "../cluster/requests/atomic-migration.ts";
+import type { MovingKeys } from "../engine/moving-keys.ts";
+import type { SteppedRestore } from "../engine/stepped-restore.ts";
 import type { Reply } from "../resp/reply.ts";
+import type { Client } from "./context.ts";
 
 /**
  * A parsed MIGRATE request. It owns copies of its byte arrays, because the transfer outlives the request

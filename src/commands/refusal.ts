@@ -12,10 +12,10 @@ import {
   REFUSED_UNKNOWN_ARGUMENT,
   REFUSED_WITH_TEXT,
 } from "../../assembly/abi.ts";
+import { byteText } from "../base/byte-text.ts";
 import type { Args } from "../engine/args.ts";
 import type { Memory } from "../engine/memory.ts";
 import { refusal, refusalWithArguments } from "../engine/refused.ts";
-import { byteText } from "../resp/byte-text.ts";
 import type { CompatVersion } from "../resp/compatibility.ts";
 import {
   ReplyError,

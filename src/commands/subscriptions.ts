@@ -1,7 +1,7 @@
 // The Pub/Sub interface that command handlers use. Channel names and patterns are latin1 strings (one
 // character per byte).
+import { bytesOf } from "../base/byte-text.ts";
 import type { Args } from "../engine/args.ts";
-import { bytesOf } from "../resp/byte-text.ts";
 import type { Client } from "./context.ts";
 
 /**

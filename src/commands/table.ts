@@ -8,11 +8,11 @@
 //
 // `rename-command` creates a second table with the same rows under different names. As in Redis, replies and
 // statistics still use the original names.
+import { lowerAscii } from "../base/ascii.ts";
+import { bytesOf } from "../base/byte-text.ts";
 import type { Args } from "../engine/args.ts";
-import { bytesOf } from "../resp/byte-text.ts";
-import { lowerAscii } from "../resp/ascii.ts";
-import { bitsOf } from "./flags.ts";
 import type { Family } from "./family.ts";
+import { bitsOf } from "./flags.ts";
 import { finderOf, type KeyFinder } from "./getkeys.ts";
 import { isMovable, type KeyRange, rangeOf } from "./keyspec.ts";
 import type { Command, Group } from "./row.ts";

@@ -1,7 +1,7 @@
 // Converts command-line arguments to configuration lines: `--port 8001` means `port "8001"`.
+import { quote, quoteIfNeeded, splitWords } from "../base/words.ts";
 import { ENGINE_BUILDS, type EngineBuild } from "../engine/binary.ts";
 import { COMMAND_LINE, FatalConfigError, readLines, type Line } from "./lines.ts";
-import { quote, quoteIfNeeded, splitWords } from "../resp/words.ts";
 
 export interface Arguments {
   /** The configuration file to read first. */

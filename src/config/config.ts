@@ -1,22 +1,22 @@
 // The current value of every directive of a node. Code on the hot path watches a directive and caches its
-// value. Names and values are byte strings (resp/byte-text.ts), because a password need not be UTF-8.
+// value. Names and values are byte strings (base/byte-text.ts), because a password need not be UTF-8.
 import type { AclEnvironment } from "../acl/catalog.ts";
 import type { UserDefinitions, Users } from "../acl/users.ts";
+import { bytesOf, fromUnicode, toUnicode } from "../base/byte-text.ts";
+import { Glob } from "../base/glob.ts";
+import { printableLine } from "../base/printable.ts";
+import { splitWords } from "../base/words.ts";
 import { BUS_OFFSET } from "../cluster/options.ts";
 import type { Configuration, ConfigPairs, ConfigSetError } from "../commands/administration.ts";
-import { memoryShareBytes } from "../io/resources.ts";
-import { Glob } from "../resp/glob.ts";
 import { withClusterModeHint } from "../commands/cluster-mode.ts";
-import { bytesOf, fromUnicode, toUnicode } from "../resp/byte-text.ts";
+import { memoryShareBytes } from "../io/resources.ts";
 import type { CompatVersion } from "../resp/compatibility.ts";
+import { DESCRIPTIONS } from "./descriptions.ts";
 import type { Directive } from "./directive.ts";
 import { DIRECTIVES, type Name, type NameOf, type ValueOf, findDirective } from "./directives.ts";
-import { DESCRIPTIONS } from "./descriptions.ts";
-import { UserLines } from "./user-lines.ts";
 import { ConfigError, type Setting, listWords } from "./kinds.ts";
 import type { Line } from "./lines.ts";
-import { printableLine } from "../resp/printable.ts";
-import { splitWords } from "../resp/words.ts";
+import { UserLines } from "./user-lines.ts";
 
 /** Called after a change. Throwing a ConfigError rolls back the whole CONFIG SET. */
 type Watcher<V> = (value: V) => void;

@@ -1,7 +1,7 @@
 // Normalizes a configuration file as editors save it: byte order marks, UTF-16, and CRLF or CR line ends.
-// Input and output are byte strings (one character per byte, see resp/byte-text.ts).
+// Input and output are byte strings (one character per byte, see base/byte-text.ts).
+import { splitWords } from "../base/words.ts";
 import { decodeFile } from "../resp/file-encoding.ts";
-import { splitWords } from "../resp/words.ts";
 
 /** The lines of a file in the redis.conf format, without their line ends. */
 export function fileLines(content: string): readonly string[] {

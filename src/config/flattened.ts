@@ -1,8 +1,8 @@
 // Flattens a host's defaults, configuration files and command line into the one file that its nodes include. The file
 // names its sources, so that a node can find the edits that the host has not copied yet.
+import { fromUnicode } from "../base/byte-text.ts";
+import { quoteIfNeeded, splitWords } from "../base/words.ts";
 import { absolute } from "../io/disk.ts";
-import { fromUnicode } from "../resp/byte-text.ts";
-import { quoteIfNeeded, splitWords } from "../resp/words.ts";
 import type { Config } from "./config.ts";
 import { GROUPS, type Name } from "./directives.ts";
 import { fileLines } from "./file-text.ts";

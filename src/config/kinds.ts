@@ -1,7 +1,7 @@
 // The value types of directives: how each is parsed, validated and printed. Words and texts are byte strings
-// (resp/byte-text.ts).
-import { isUnicode } from "../resp/byte-text.ts";
-import { quote, quoteIfNeeded, splitWords } from "../resp/words.ts";
+// (base/byte-text.ts).
+import { isUnicode } from "../base/byte-text.ts";
+import { quote, quoteIfNeeded, splitWords } from "../base/words.ts";
 
 /** An invalid value. The message becomes the last part of the CONFIG SET error. */
 export class ConfigError extends Error {

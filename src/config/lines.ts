@@ -1,10 +1,10 @@
 // Splits the text of redis.conf, standard input or the command line into configuration lines.
+import { fromUnicode, toUnicode } from "../base/byte-text.ts";
+import { describeInvisibleMargin, describeLookalike } from "../base/lookalikes.ts";
+import { splitWords } from "../base/words.ts";
 import { absolute, directoryOf } from "../io/disk.ts";
 import { escapePattern } from "../io/glob.ts";
-import { fromUnicode, toUnicode } from "../resp/byte-text.ts";
-import { splitWords } from "../resp/words.ts";
 import { fileLines } from "./file-text.ts";
-import { describeInvisibleMargin, describeLookalike } from "../resp/lookalikes.ts";
 
 /** One directive as written. */
 export interface Line {

@@ -1,8 +1,9 @@
 // Applies configuration lines and included files to a Config. Later lines override earlier ones.
+import { toUnicode } from "../base/byte-text.ts";
+import { describeLookalike } from "../base/lookalikes.ts";
 import { absolute, exists, problemOf } from "../io/disk.ts";
 import { reasonOf } from "../io/reason.ts";
-import { toUnicode } from "../resp/byte-text.ts";
-import { ConfigError } from "./kinds.ts";
+import type { Config } from "./config.ts";
 import {
   REJECTED_DIRECTIVES,
   type Name,
@@ -11,7 +12,7 @@ import {
   findDirective,
   spellings,
 } from "./directives.ts";
-import type { Config } from "./config.ts";
+import { ConfigError } from "./kinds.ts";
 import {
   COMMAND_LINE,
   throwConfigError,
@@ -20,7 +21,6 @@ import {
   readFileLines,
   type ConfigErrorHandler,
 } from "./lines.ts";
-import { describeLookalike } from "../resp/lookalikes.ts";
 import { nearest } from "./nearest.ts";
 import { ignoredModuleReason, isDataModuleLine } from "./peer-directives.ts";
 

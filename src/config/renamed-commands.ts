@@ -1,5 +1,5 @@
 // Implements `rename-command GET fetch`. The new name "" disables the command. The lines apply in order.
-import { lowerAscii } from "../resp/ascii.ts";
+import { lowerAscii } from "../base/ascii.ts";
 import type { CommandTable } from "../commands/table.ts";
 import { throwConfigError, FatalConfigError, type Line, type ConfigErrorHandler } from "./lines.ts";
 import { suggestion } from "./nearest.ts";

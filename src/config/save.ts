@@ -1,9 +1,9 @@
 // Writes the files of CONFIG REWRITE and ACL SAVE. Both functions throw a DiskError.
 import { formatUserLine, userLinesOf } from "../acl/acl-file.ts";
 import type { Users } from "../acl/users.ts";
+import { bytesOf } from "../base/byte-text.ts";
 import { isFile, readBeforeRewrite, readByteText } from "../io/disk.ts";
 import { rewriteFile } from "../io/files/rewrite-file.ts";
-import { bytesOf } from "../resp/byte-text.ts";
 import { decodeFile } from "../resp/file-encoding.ts";
 import type { Config } from "./config.ts";
 import { rewriteConfiguration } from "./rewrite.ts";

@@ -1,11 +1,11 @@
 // Loads the startup configuration: defaults, then the file, standard input and the command line.
+import { toUnicode } from "../base/byte-text.ts";
 import { absolute, readByteText, readStandardInput } from "../io/disk.ts";
 import { expand } from "../io/glob.ts";
 import { withAddressSpaceAdvice } from "../io/process.ts";
 import { reasonOf } from "../io/reason.ts";
 import { StartError } from "../io/serving/start-error.ts";
 import { TlsSettingError } from "../io/tls/settings.ts";
-import { toUnicode } from "../resp/byte-text.ts";
 import { readArguments } from "./arguments.ts";
 import { Config } from "./config.ts";
 import { FatalConfigError, readFileLines, throwConfigError } from "./lines.ts";

@@ -1,8 +1,8 @@
 // Loads the certificates and options that the `tls-*` directives describe.
+import { textOrBytes } from "../base/byte-text.ts";
 import { absolute } from "../io/disk.ts";
 import { TlsContext } from "../io/tls/context.ts";
 import { requireServerSettings, type TlsSettings } from "../io/tls/settings.ts";
-import { textOrBytes } from "../resp/byte-text.ts";
 import type { Config } from "./config.ts";
 import type { Name } from "./directives.ts";
 

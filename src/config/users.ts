@@ -4,14 +4,14 @@ import type { AclEnvironment } from "../acl/catalog.ts";
 import { RuleError } from "../acl/rule-error.ts";
 import type { UserRules } from "../acl/user-rules.ts";
 import { DEFAULT_USER, passwordRules, unrestrictedRules, type UserDefinitions, Users } from "../acl/users.ts";
+import { fromUnicode, toUnicode } from "../base/byte-text.ts";
+import { onOneLine } from "../base/words.ts";
 import { catalogOf } from "../commands/acl/catalog.ts";
 import type { CommandTable } from "../commands/table.ts";
 import { absolute, DiskError, exists, isFile, readByteText } from "../io/disk.ts";
 import { digest } from "../io/hash.ts";
-import { fromUnicode, toUnicode } from "../resp/byte-text.ts";
-import { onOneLine } from "../resp/words.ts";
-import type { Config } from "./config.ts";
 import { decodeFile } from "../resp/file-encoding.ts";
+import type { Config } from "./config.ts";
 import {
   type ConfigErrorHandler,
   FatalConfigError,

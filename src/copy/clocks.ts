@@ -1,16 +1,16 @@
 // Compares the clocks of servers. An expiry time is absolute, so it means another remaining time on another clock.
 import { SLOT_COUNT } from "../../assembly/abi.ts";
-import { duration } from "../admin/text/numbers.ts";
+import { duration } from "../base/numbers.ts";
+import type { CommandLink } from "../client/command-link.ts";
+import { readOptionalInfo } from "../client/info.ts";
+import { bulkOf, itemsOf, timeMsIn } from "../client/replies.ts";
+import { slotOf } from "../client/slots.ts";
 import { PINNED_SLOTS } from "../engine/pinned-slots.ts";
 import { nowMs } from "../io/clock.ts";
-import { slotOf } from "../client/slots.ts";
 import type { ClockOffset, Deployment, CopiedShard } from "./deployment.ts";
-import { readOptionalInfo } from "../client/info.ts";
 import { databaseSlot, keySlot, layoutOf, type SlotLayout } from "./key-slots.ts";
 import type { Selection } from "./selection.ts";
 import { createReadingLink } from "./source/live/link.ts";
-import type { CommandLink } from "../client/command-link.ts";
-import { bulkOf, itemsOf, timeMsIn } from "../client/replies.ts";
 
 /** Clocks that differ by less count as equal. Shifts are multiples of it, so that `verify` can measure them again. */
 export const CLOCK_STEP_MS = 1000;

@@ -1,9 +1,9 @@
 // Short-lived connections to all masters of a deployment, for the queries before and after a copy.
+import { sum } from "../base/numbers.ts";
+import { type CommandLink, withLinks } from "../client/command-link.ts";
 import { ignoreErrorReply } from "../client/errors.ts";
 import { readInfo, readKeyCounts, type Requester } from "../client/info.ts";
-import { type CommandLink, withLinks } from "../client/command-link.ts";
 import { numberIn } from "../resp/info-fields.ts";
-import { sum } from "../admin/text/numbers.ts";
 import { connectServer, type Deployment, type CopiedShard } from "./deployment.ts";
 
 /** A shard with a connection, which has database 0 selected between calls. */

@@ -1,31 +1,5 @@
 // Finds the masters of a deployment: a cluster or a single server of slotmesh, Redis or Valkey.
-import { ignoreErrorReply, OperatorError } from "../client/errors.ts";
-import { PINNED_DATABASES_FIELD } from "../engine/pinned-slots.ts";
-import { pollUntil } from "../io/time/polling.ts";
-import { identify } from "../client/identify.ts";
-import { readClusterInfo, readOptionalInfo, type Requester } from "../client/info.ts";
-import { CommandLink, withLink } from "../client/command-link.ts";
 import { SLOT_COUNT } from "../../assembly/abi.ts";
-import type { Target } from "../client/resp-client.ts";
-import {
-  addRanges,
-  countSlots,
-  emptyBitmap,
-  firstShared,
-  hasSlot,
-  type SlotRange,
-} from "../cluster/bus/slot-bitmap.ts";
-import {
-  attributesIn,
-  type Info,
-  isClusterOk,
-  numberedIn,
-  type Product,
-  releaseIn,
-} from "../resp/info-fields.ts";
-import { printableLine } from "../resp/printable.ts";
-import { withHint } from "../admin/text/connection-hints.ts";
-import { count } from "../admin/text/numbers.ts";
 import { isAlive, LiveCluster } from "../admin/live-cluster.ts";
 import {
   ALL_SLOTS,
@@ -34,6 +8,32 @@ import {
   requireFilled,
   viewOf,
 } from "../admin/node-view.ts";
+import { withHint } from "../admin/text/connection-hints.ts";
+import { count } from "../base/numbers.ts";
+import { printableLine } from "../base/printable.ts";
+import {
+  addRanges,
+  countSlots,
+  emptyBitmap,
+  firstShared,
+  hasSlot,
+  type SlotRange,
+} from "../base/slot-bitmap.ts";
+import { CommandLink, withLink } from "../client/command-link.ts";
+import { ignoreErrorReply, OperatorError } from "../client/errors.ts";
+import { identify } from "../client/identify.ts";
+import { readClusterInfo, readOptionalInfo, type Requester } from "../client/info.ts";
+import type { Target } from "../client/resp-client.ts";
+import { PINNED_DATABASES_FIELD } from "../engine/pinned-slots.ts";
+import { pollUntil } from "../io/time/polling.ts";
+import {
+  attributesIn,
+  type Info,
+  isClusterOk,
+  numberedIn,
+  type Product,
+  releaseIn,
+} from "../resp/info-fields.ts";
 import { fieldsOf } from "../resp/reply-reader.ts";
 import { keySlot, type SlotLayout } from "./key-slots.ts";
 

@@ -1,7 +1,7 @@
 // Maps a key of any database to its slot. slotmesh pins each database from 1 up to one slot, and Valkey shards all
 // databases by key.
+import type { SlotRange } from "../base/slot-bitmap.ts";
 import { slotOf } from "../client/slots.ts";
-import type { SlotRange } from "../cluster/bus/slot-bitmap.ts";
 import { pinnedSlotOf } from "../engine/pinned-slots.ts";
 
 /** Describes a cluster or its stored data. All masters of a deployment have the same layout. */

@@ -1,6 +1,6 @@
 // The pipeline that backup, restore, import and verify share: a source yields keys, and a sink receives them.
 // Sources are in source/. The main sink, in target/, routes the keys by slot to a deployment.
-import { byteText } from "../resp/byte-text.ts";
+import { byteText } from "../base/byte-text.ts";
 import type { StoredIndex, UnsupportedSearchError } from "../rdb/indexes/stored-index.ts";
 import type { Omission } from "./omissions.ts";
 

@@ -1,5 +1,5 @@
 // Counts what a copy or a comparison skips, so that its result can show it.
-import { addCount, count, indexCountText, librariesText } from "../admin/text/numbers.ts";
+import { addCount, count, indexCountText, librariesText } from "../base/numbers.ts";
 
 const keys = (number: number): string => count(number, "key");
 

@@ -1,7 +1,7 @@
 // Shows the progress of a copy, with its rates and the remaining time.
-import { every, monotonicMs } from "../io/clock.ts";
-import { count, duration, grouped, sizeText } from "../admin/text/numbers.ts";
 import type { OperatorUi, Progress } from "../admin/operator-ui.ts";
+import { count, duration, grouped, sizeText } from "../base/numbers.ts";
+import { every, monotonicMs } from "../io/clock.ts";
 
 const REFRESH_MS = 250;
 /** The remaining time follows from the advance in this period, because a large key changes the pace. */

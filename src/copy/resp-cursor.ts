@@ -1,7 +1,7 @@
 // Reads RESP2 arrays of bulk strings in place: commands, and the engine's replies. This process has encoded both, so
 // they are complete and valid.
-import { byteText } from "../resp/byte-text.ts";
-import { joinBytes } from "../resp/copies.ts";
+import { byteText } from "../base/byte-text.ts";
+import { joinBytes } from "../base/copies.ts";
 import { encodeRequest, type Part } from "../resp/encode.ts";
 
 const CR = 13;

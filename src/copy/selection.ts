@@ -1,16 +1,16 @@
 // Decides which keys of a source are copied or compared, and the target database of each key.
+import { byteText } from "../base/byte-text.ts";
+import { Glob } from "../base/glob.ts";
+import { addCount, count } from "../base/numbers.ts";
 import { OperatorError } from "../client/errors.ts";
-import { byteText } from "../resp/byte-text.ts";
-import { Glob } from "../resp/glob.ts";
 import { keyText } from "../rdb/errors.ts";
-import { addCount, count } from "../admin/text/numbers.ts";
+import type { StoredIndex, UnsupportedSearchError } from "../rdb/indexes/stored-index.ts";
 import { requireSupported } from "./completeness.ts";
 import { indexId, type IndexName } from "./index-names.ts";
 import { type KeySink, type PieceSink, type PiecesType, qualifiedName, type SourceKey } from "./model.ts";
 import { type Omission, Omissions } from "./omissions.ts";
-import { isMarkerKey } from "./target/marker.ts";
-import type { StoredIndex, UnsupportedSearchError } from "../rdb/indexes/stored-index.ts";
 import { SourceIndexes } from "./source/indexes.ts";
+import { isMarkerKey } from "./target/marker.ts";
 
 export interface SelectionOptions {
   /** A glob-style pattern, as in SCAN. With a pattern, libraries and search indexes are left out. Default: all keys. */

@@ -1,5 +1,5 @@
 // Builds sinks that ignore the values of a source, or that wrap another sink.
-import { byteText } from "../resp/byte-text.ts";
+import { byteText } from "../base/byte-text.ts";
 import type { Part } from "../resp/encode.ts";
 import type { ExpiryShift } from "./clocks.ts";
 import type { KeySink, SourceKey } from "./model.ts";

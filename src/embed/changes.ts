@@ -1,9 +1,8 @@
 // Implements `cluster.events()`: polls the state of each embedded node and reports the differences between
 // consecutive topology snapshots.
-import { emptyBitmap, forEachSlotNotIn, hasSlot, rangesOf } from "../cluster/bus/slot-bitmap.ts";
-import type { SlotBitmap } from "../cluster/bus/message.ts";
-import { every, pause } from "../io/clock.ts";
+import { emptyBitmap, forEachSlotNotIn, hasSlot, rangesOf, type SlotBitmap } from "../base/slot-bitmap.ts";
 import { shareSlots } from "../cluster/slot-table.ts";
+import { every, pause } from "../io/clock.ts";
 import type { ClusterEvent, ClusterMember } from "./api.ts";
 import type { Member } from "./member.ts";
 

@@ -1,9 +1,9 @@
 // Implements `startCluster()`.
 import { CommandLink, withLinks } from "../client/command-link.ts";
 import { absolute } from "../io/disk.ts";
-import { join, type JoinOptions } from "../launch/join.ts";
-import { makeNodeDirectories, nodeDirectory } from "../launch/node-directories.ts";
-import { PINNED_DIRECTIVE, recordPinned, wasPinned } from "../launch/pinned-marker.ts";
+import { join, type JoinOptions } from "../local-cluster/join.ts";
+import { makeNodeDirectories, nodeDirectory } from "../local-cluster/node-directories.ts";
+import { PINNED_DIRECTIVE, recordPinned, wasPinned } from "../local-cluster/pinned-marker.ts";
 import type { ClusterOptions, EmbeddedCluster } from "./api.ts";
 import { createClusterHandle } from "./cluster-handle.ts";
 import { Cluster } from "./cluster.ts";

@@ -1,13 +1,13 @@
 // An embedded cluster, which runs in the caller's process. Implements the operations behind the public
 // `EmbeddedCluster` handle.
+import { copyFunctions } from "../admin/functions.ts";
+import { bitmapOf, isSubset, rangeWords, slotsIn } from "../base/slot-bitmap.ts";
+import { CommandLink, withLink } from "../client/command-link.ts";
 import { causeOf } from "../client/errors.ts";
-import { bitmapOf, isSubset, rangeWords, slotsIn } from "../cluster/bus/slot-bitmap.ts";
 import { isReplica } from "../cluster/node.ts";
 import { removeDirectory } from "../io/disk.ts";
 import { reasonOf } from "../io/reason.ts";
-import { CommandLink, withLink } from "../client/command-link.ts";
-import { copyFunctions } from "../admin/functions.ts";
-import { PINNED_DIRECTIVE } from "../launch/pinned-marker.ts";
+import { PINNED_DIRECTIVE } from "../local-cluster/pinned-marker.ts";
 import type { Part } from "../resp/encode.ts";
 import type { ReplyValue } from "../resp/reply-reader.ts";
 import type {
@@ -26,10 +26,10 @@ import type { Member } from "./member.ts";
 import { ClusterNetwork } from "./network.ts";
 import { inDomain } from "./nodes/node-reset.ts";
 import type { EmbeddedNode } from "./nodes/node.ts";
+import { type UnmetCondition, READY_TIMEOUT_MS, untilMet } from "./nodes/readiness.ts";
 import { masterOfSlot, slotOfKey } from "./placement.ts";
 import type { EmbeddedProxy } from "./proxy.ts";
 import { trackCall } from "./requests/calls.ts";
-import { type UnmetCondition, READY_TIMEOUT_MS, untilMet } from "./nodes/readiness.ts";
 import { requireCapacity } from "./reshard-capacity.ts";
 import { Services } from "./services.ts";
 import { ClusterTopology } from "./state/cluster-topology.ts";

@@ -1,7 +1,7 @@
 // Evaluates the conditions that `cluster.until()` can wait for, by reading the state of the embedded nodes
 // directly. Each check returns a description of what is still unmet, or undefined if the condition is met.
+import { bitmapsEqual, isSubset } from "../base/slot-bitmap.ts";
 import type { NodeId } from "../cluster/bus/message.ts";
-import { bitmapsEqual, isSubset } from "../cluster/bus/slot-bitmap.ts";
 import { type ClusterNode, isReplica, isSuspectedOrFailed } from "../cluster/node.ts";
 import type { ClusterCondition } from "./api.ts";
 import type { EmbeddedNode } from "./nodes/node.ts";

@@ -1,13 +1,13 @@
 // Implements `handle.dashboard()`, including the faults that the page can inject into embedded nodes.
-import type { NodeAddress } from "../monitor/source.ts";
 import type { Target } from "../client/resp-client.ts";
-import { Dashboard } from "../http/dashboard.ts";
-import type { FaultRequest } from "../http/protocol.ts";
+import { Dashboard } from "../dashboard/dashboard.ts";
+import type { NodeAddress } from "../dashboard/polling/source.ts";
+import type { FaultRequest } from "../dashboard/protocol.ts";
 import { Sequence } from "../io/clock.ts";
 import { dataNodesOf, type HandleNodes } from "./deployment.ts";
-import { allNodesOf, restartPolicyOf } from "./restarts.ts";
 import type { EmbeddedNode } from "./nodes/node.ts";
 import { admitLibrary, INTERNAL_USER } from "./nodes/users.ts";
+import { allNodesOf, restartPolicyOf } from "./restarts.ts";
 
 const KINDS = { server: "standalone", cluster: "cluster", sentinels: "sentinel" } as const;
 

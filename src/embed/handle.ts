@@ -1,18 +1,18 @@
 // Creates handles, the objects that the library returns. A handle is a plain object whose methods are
 // closures, so a method can be detached (`afterAll(cluster.stop)`). Spreading, serializing or printing a
 // handle shows its public state and no internals.
-import { fromUnicode } from "../resp/byte-text.ts";
+import { fromUnicode } from "../base/byte-text.ts";
 import { ReplyError } from "../resp/errors.ts";
 import type { RequestFault, RequestFaults } from "../server/execution/faults.ts";
 import type { EmbeddedServer, NodeHandle } from "./api.ts";
-import { readAmount, readHookFlags, readNumber, readOptions, readString } from "./validation/arguments.ts";
-import { ArgumentError, invalid, type Options, typeOf } from "./validation/values.ts";
 import { addClientOptions, type ClientOptionName, nodeClientOptions } from "./client-options.ts";
 import { commandMethodsOn } from "./command.ts";
 import { asHook } from "./hook.ts";
 import { clock } from "./nodes/clock.ts";
 import type { EmbeddedNode } from "./nodes/node.ts";
 import { rethrowWithPath } from "./start-errors.ts";
+import { readAmount, readHookFlags, readNumber, readOptions, readString } from "./validation/arguments.ts";
+import { ArgumentError, invalid, type Options, typeOf } from "./validation/values.ts";
 
 /** Bun, Deno and Node call this method in `console.log`. Without it they print `[Getter]` for live properties. */
 const INSPECT = Symbol.for("nodejs.util.inspect.custom");

@@ -1,10 +1,10 @@
 // A node of an embedded cluster, together with its public handle.
-import { slotRanges } from "../cluster/bus/slot-bitmap.ts";
+import { slotRanges } from "../base/slot-bitmap.ts";
 import { isReplica } from "../cluster/node.ts";
 import type { ClusterMember } from "./api.ts";
-import { ArgumentError, invalid } from "./validation/values.ts";
 import { addressOf, createNodeHandle } from "./handle.ts";
 import type { EmbeddedNode } from "./nodes/node.ts";
+import { ArgumentError, invalid } from "./validation/values.ts";
 
 /** A cluster node and its public handle. */
 export interface Member {

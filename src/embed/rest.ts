@@ -1,10 +1,10 @@
 // Implements `handle.rest()`. A handle has one HTTP server, and one token for each distinct set of options.
 import { DEFAULT_USER } from "../acl/users.ts";
-import { accessOf } from "../http/rest/target-access.ts";
+import { textOrBytes } from "../base/byte-text.ts";
 import type { RestBackend, TokenOptions } from "../http/rest/options.ts";
 import { RestServer } from "../http/rest/server.ts";
+import { accessOf } from "../http/rest/target-access.ts";
 import { reasonOf } from "../io/reason.ts";
-import { textOrBytes } from "../resp/byte-text.ts";
 import type { RestEndpoint } from "./api.ts";
 import { dataNodesOf, type HandleNodes } from "./deployment.ts";
 import type { EmbeddedNode } from "./nodes/node.ts";

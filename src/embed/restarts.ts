@@ -1,8 +1,13 @@
 // Applies the restart policy, which protects the data, to the nodes behind a handle.
-import { NOT_PROMOTED, RestartPolicy, untilMayRestart, untilTakenOver } from "../launch/restart-policy.ts";
 import { reportedMasters } from "../admin/sentinel-queries.ts";
 import { tryQuery } from "../client/command-link.ts";
 import type { Target } from "../client/resp-client.ts";
+import {
+  NOT_PROMOTED,
+  RestartPolicy,
+  untilMayRestart,
+  untilTakenOver,
+} from "../local-cluster/restart-policy.ts";
 import { dataNodesOf, type HandleNodes, type SentinelSet } from "./deployment.ts";
 import type { EmbeddedNode } from "./nodes/node.ts";
 

@@ -1,15 +1,15 @@
 // Implements `startSentinels()`: starts masters, their replicas, and the sentinels that monitor them, all in
 // the caller's process.
-import { readInfo } from "../client/info.ts";
-import { pollUntil } from "../io/time/polling.ts";
-import { bytesOf } from "../resp/byte-text.ts";
-import { replaceFile } from "../io/disk.ts";
-import { steadyMs } from "../io/clock.ts";
-import { CommandLink, withLink, withLinks } from "../client/command-link.ts";
 import { healthOf, isInSync } from "../admin/health/health.ts";
-import { makeNodeDirectories } from "../launch/node-directories.ts";
-import { masterName, sentinelFile, withServerLogins } from "../launch/sentinel-files.ts";
 import { untilSentinelsReady } from "../admin/sentinel-queries.ts";
+import { bytesOf } from "../base/byte-text.ts";
+import { CommandLink, withLink, withLinks } from "../client/command-link.ts";
+import { readInfo } from "../client/info.ts";
+import { steadyMs } from "../io/clock.ts";
+import { replaceFile } from "../io/disk.ts";
+import { pollUntil } from "../io/time/polling.ts";
+import { makeNodeDirectories } from "../local-cluster/node-directories.ts";
+import { masterName, sentinelFile, withServerLogins } from "../local-cluster/sentinel-files.ts";
 import type { EmbeddedSentinels, NodeHandle, SentinelMaster, SentinelsOptions, TlsAccess } from "./api.ts";
 import { addClientOptions, sentinelClientOptions } from "./client-options.ts";
 import type { SentinelSet, WatchedShard } from "./deployment.ts";

@@ -2,8 +2,8 @@
 // WebAssembly module). The table contains the address and length of each argument. Index 0 is the command
 // name. Methods do not copy the argument unless they return a string or are documented to return a copy.
 import { STATE_ARGC, STATE_ARGV } from "../../assembly/abi.ts";
-import { byteText } from "../resp/byte-text.ts";
-import { copyBytes, copyOf } from "../resp/copies.ts";
+import { byteText } from "../base/byte-text.ts";
+import { copyBytes, copyOf } from "../base/copies.ts";
 import type { Slice } from "../resp/reply.ts";
 
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });

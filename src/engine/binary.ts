@@ -1,6 +1,6 @@
 // Selects, loads and compiles the engine (the WebAssembly module that contains the keyspace), in its release
 // or debug build.
-import { stepChecks } from "../resp/invariant.ts";
+import { stepChecks } from "../base/invariant.ts";
 import { checkout, readModule } from "./wasm-files.ts";
 
 /**

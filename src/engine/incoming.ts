@@ -14,7 +14,7 @@ import {
   RDB_VALUE_SHORT,
   RDB_VALUE_WHOLE,
 } from "../../assembly/rdb/format.ts";
-import { byteText } from "../resp/byte-text.ts";
+import { byteText } from "../base/byte-text.ts";
 import { OUT_OF_MEMORY } from "../resp/errors.ts";
 import type { Slice } from "../resp/reply.ts";
 import type { Memory } from "./memory.ts";

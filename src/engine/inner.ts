@@ -2,7 +2,7 @@
 // example, BLPOP pops its element by running LPOP. The engine reads arguments from the argv table in linear
 // memory, so the table is overwritten temporarily and restored afterwards.
 import { STATE_ARGC } from "../../assembly/abi.ts";
-import { copyBytes } from "../resp/copies.ts";
+import { copyBytes } from "../base/copies.ts";
 import { OUT_OF_MEMORY } from "../resp/errors.ts";
 import type { Slice } from "../resp/reply.ts";
 import { Args } from "./args.ts";

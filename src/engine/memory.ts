@@ -5,7 +5,7 @@
 // Growing linear memory replaces its buffer, and `refresh` then recreates the typed-array views. Never keep a
 // view across an engine call: read the view from this object again.
 import * as abi from "../../assembly/abi.ts";
-import { copyOf } from "../resp/copies.ts";
+import { copyOf } from "../base/copies.ts";
 import { OUT_OF_MEMORY } from "../resp/errors.ts";
 import type { Slice } from "../resp/reply.ts";
 import { chosenEngine } from "./binary.ts";

@@ -2,8 +2,8 @@
 // that requests can run in between. The engine (the WebAssembly module) does the encoding: see
 // assembly/rdb/slotwriter.ts.
 import { RDB_SLOT_INSIDE, RDB_SLOT_LONG, RDB_SLOT_WHOLE } from "../../assembly/rdb/format.ts";
+import { copyBytes } from "../base/copies.ts";
 import { OUT_OF_MEMORY } from "../resp/errors.ts";
-import { copyBytes } from "../resp/copies.ts";
 import type { GrowingBytes } from "../resp/growing-bytes.ts";
 import type { Memory } from "./memory.ts";
 import type { Bytes, Scratch } from "./scratch.ts";

@@ -1,8 +1,8 @@
 // Decides which requests may reach the dashboard. Listening on loopback is not enough: other local users can
 // connect, and any web page can make the operator's browser send requests.
 import type { IncomingMessage } from "node:http";
+import { bytesOf } from "../base/byte-text.ts";
 import { isSameSecret } from "../io/hash.ts";
-import { bytesOf } from "../resp/byte-text.ts";
 import { HttpError } from "./http-error.ts";
 
 /** Rejects DNS rebinding. Any port is allowed, because an SSH tunnel may change it. */

@@ -2,25 +2,16 @@
 import type { Buffer } from "node:buffer";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
+import { byteText, toUnicode } from "../base/byte-text.ts";
 import { after } from "../io/clock.ts";
-import { builtin } from "../io/runtime.ts";
-import { byteText, toUnicode } from "../resp/byte-text.ts";
 import { GrowingBytes } from "../resp/growing-bytes.ts";
 import { HttpError } from "./http-error.ts";
-import type { PageFiles } from "./page-files.ts";
 
 export const MAX_BODY_BYTES = 65_536;
 /** Time allowed for a request's headers, and again for its body. */
 export const READ_TIMEOUT_MS = 10_000;
 /** The result with which llhttp skips the body of a request and all further input. */
 const STOP_PARSING = 2;
-
-const CONTENT_TYPES: Readonly<Record<keyof PageFiles, string>> = {
-  "index.html": "text/html; charset=utf-8",
-  "page.js": "text/javascript; charset=utf-8",
-  "page.css": "text/css; charset=utf-8",
-  "icon.svg": "image/svg+xml",
-};
 
 export async function readJson(request: IncomingMessage): Promise<unknown> {
   if (!request.headers["content-type"]?.startsWith("application/json"))
@@ -90,18 +81,3 @@ export function sendJson(response: ServerResponse, status: number, value: unknow
     .writeHead(status, { "content-type": "application/json; charset=utf-8" })
     .end(JSON.stringify(value));
 }
-
-export function sendFile(
-  request: IncomingMessage,
-  response: ServerResponse,
-  files: PageFiles,
-  name: string,
-): void {
-  if (!isPageFile(name)) throw new HttpError(404, "not found");
-  response.setHeader("content-type", CONTENT_TYPES[name]);
-  const acceptsGzip = request.headers["accept-encoding"]?.includes("gzip");
-  if (acceptsGzip) response.setHeader("content-encoding", "gzip");
-  response.end(acceptsGzip ? files[name] : builtin("node:zlib").gunzipSync(files[name]));
-}
-
-const isPageFile = (name: string): name is keyof PageFiles => Object.hasOwn(CONTENT_TYPES, name);

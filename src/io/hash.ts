@@ -1,6 +1,6 @@
 // Hash functions, HMAC, X25519 and constant-time comparison.
 import { Buffer } from "node:buffer";
-import { plainBytes } from "../resp/copies.ts";
+import { plainBytes } from "../base/copies.ts";
 import { builtin, runtimeName } from "./runtime.ts";
 
 /** Returns the 16-byte MD5 digest. */

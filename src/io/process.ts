@@ -11,8 +11,8 @@ import {
   totalmem,
   type as systemName,
 } from "node:os";
-import { fromUnicode, toUnicode } from "../resp/byte-text.ts";
-import { printableText } from "../resp/printable.ts";
+import { fromUnicode, toUnicode } from "../base/byte-text.ts";
+import { printableText } from "../base/printable.ts";
 import { areTricksEnabled, canUseTrick } from "./runtime-tricks.ts";
 import { builtin, isDenoBefore, isPermitted, runtimeName } from "./runtime.ts";
 

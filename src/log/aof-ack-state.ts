@@ -5,8 +5,8 @@
 //
 // Both are in the same file as the commands, so they never describe data that a crash has lost. Unlike the count of
 // aof-position.ts, the offset is exact or too low. A node acknowledges a write only after the offset that follows it.
-import { bytesOf } from "../resp/byte-text.ts";
-import { joinBytes } from "../resp/copies.ts";
+import { bytesOf } from "../base/byte-text.ts";
+import { joinBytes } from "../base/copies.ts";
 import { encodeRequest } from "../resp/encode.ts";
 
 export interface AckState {

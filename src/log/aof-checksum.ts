@@ -1,7 +1,7 @@
 // The AOF annotation `#CRC:xxxxxxxx`, which ends each written batch. It has the CRC-32 of all bytes since the previous
 // `#CRC:` line. `#CRC:--------` leaves those bytes unverified. A node writes it before its first command in a file, because
 // a crash or another program may have left commands without a checksum. docs/contributors/aof.md describes the format.
-import { bytesOf } from "../resp/byte-text.ts";
+import { bytesOf } from "../base/byte-text.ts";
 
 /** Returns the CRC-32 of `bytes[from, to)`, which follow bytes whose CRC-32 is `previous`. */
 export type Crc32 = (bytes: Uint8Array, from: number, to: number, previous: number) => number;

@@ -6,8 +6,8 @@
 //   file appendonly.aof.1.incr.aof seq 1 type h
 //   file appendonly.aof.2.incr.aof seq 2 type i
 //
-// File names are binary strings with one character per byte (see resp/byte-text.ts).
-import { quote, quoteIfNeeded, splitWords } from "../resp/words.ts";
+// File names are binary strings with one character per byte (see base/byte-text.ts).
+import { quote, quoteIfNeeded, splitWords } from "../base/words.ts";
 
 export interface AofPart {
   readonly name: string;

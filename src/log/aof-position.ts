@@ -4,7 +4,7 @@
 // annotation only when that count is wrong, as after a PING to the replicas.
 //
 // After a torn write, the count can be off by a few bytes, so it must not be used for a partial resync.
-import { bytesOf } from "../resp/byte-text.ts";
+import { bytesOf } from "../base/byte-text.ts";
 
 /** A place in a replication history. */
 export interface StreamPosition {

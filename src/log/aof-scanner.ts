@@ -1,7 +1,7 @@
 // Incremental scanner for an AOF, which contains RESP commands and annotation lines that start with `#`.
 // Input can arrive in chunks of any size. The scanner tracks command boundaries, so that a truncated file can
 // be cut after its last complete command. A transaction is complete only after its EXEC.
-import { byteText } from "../resp/byte-text.ts";
+import { byteText } from "../base/byte-text.ts";
 import { AckStateReader } from "./aof-ack-state.ts";
 import { CHECKSUM_LINE_BYTES, ChecksumVerifier, type Crc32 } from "./aof-checksum.ts";
 import { parsePosition, skipAnnotation, type StreamPosition } from "./aof-position.ts";

@@ -1,6 +1,6 @@
 // Distinguishes a damaged length from a torn write. Both leave an argument that extends beyond the end of the file,
 // but after a damaged length, that argument contains all later commands, which a truncation would delete.
-import { byteText } from "../resp/byte-text.ts";
+import { byteText } from "../base/byte-text.ts";
 import { CHECKSUM_LINE_BYTES, type Crc32 } from "./aof-checksum.ts";
 import { AofError, AofScanner } from "./aof-scanner.ts";
 

@@ -1,6 +1,6 @@
 // Joins the commands of one chunk of an AOF across its annotations. Every command may be followed by a checksum, and
 // running each command separately would slow a replay down.
-import { copyBytes } from "../resp/copies.ts";
+import { copyBytes } from "../base/copies.ts";
 
 /**
  * Receives commands, which may begin and end anywhere. Both arguments are valid only during the call.

@@ -5,13 +5,13 @@
 // A staging database is an internal database for the keys of migrating slots (see rdb/staging-databases.ts).
 // The stream selects its live database, and then sends a control record such as `ECHO slotmesh:arriving`. The
 // control record applies until the next SELECT. It has no effect on redis-server.
+import { joinBytes } from "../base/copies.ts";
+import { liveDatabase } from "../engine/keyspace/staging.ts";
 import { stagingName } from "../rdb/staging-databases.ts";
-import { joinBytes } from "../resp/copies.ts";
 import { encodeRequest, type Part } from "../resp/encode.ts";
 import { ByteRange, type LogRecord, type RecordReader } from "./mutation-log.ts";
 import { SharedBytes } from "./shared-bytes.ts";
 import { BLOCK_SIZE } from "./spare-blocks.ts";
-import { liveDatabase } from "../engine/keyspace/staging.ts";
 
 /** Prefix of all control records: the ECHO commands that carry slotmesh metadata in the stream. */
 export const CONTROL_RECORD_PREFIX = "slotmesh:";

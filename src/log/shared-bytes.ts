@@ -8,7 +8,7 @@
 //                 start                            end
 //    | block 0      .      | block 1          | block 2 . staged . free |
 //                   <-- retained: readers and window -->
-import { copyBytes } from "../resp/copies.ts";
+import { copyBytes } from "../base/copies.ts";
 import { SpareBlocks } from "./spare-blocks.ts";
 
 const NOTHING = new Uint8Array(0);

@@ -12,8 +12,8 @@
 //
 // split-records.ts has the records of key-by-key migrations.
 import { SLOT_COUNT } from "../../assembly/abi.ts";
+import { rangesOf, rangeText } from "../base/slot-bitmap.ts";
 import type { NodeId } from "../cluster/bus/message.ts";
-import { rangesOf, rangeText } from "../cluster/bus/slot-bitmap.ts";
 import { CONTROL_RECORD_PREFIX } from "../log/record-stream.ts";
 import { stagingDatabase } from "../rdb/staging-databases.ts";
 

@@ -1,8 +1,8 @@
 // Parses the replies from the target of a MIGRATE: one line each for AUTH and SELECT (if they were sent),
 // then one line per RESTORE. A key is acknowledged if AUTH, SELECT and the key's own RESTORE all succeeded.
 // The client that sent MIGRATE receives the first error.
-import { byteText } from "../resp/byte-text.ts";
-import { joinBytes } from "../resp/copies.ts";
+import { byteText } from "../base/byte-text.ts";
+import { joinBytes } from "../base/copies.ts";
 
 const OK = Uint8Array.of(43, 79, 75, 13, 10);
 const LF = 10;

@@ -28,8 +28,8 @@
 //
 // After TAKE, only the target knows whether it took ownership. If TAKE gets no reply, the source repeats an
 // OUTCOME request until the target replies or the cluster state shows the result.
+import { invariant, stepChecks } from "../base/invariant.ts";
 import type { TransferStatus } from "../cluster/requests/ownership-transfer.ts";
-import { invariant, stepChecks } from "../resp/invariant.ts";
 import { INDEXING } from "./slot-import.ts";
 
 export type ExportPhase =

@@ -16,7 +16,7 @@
 // that a promoted replica has the imported keys, and so must its files. Second, the target and a replica must index
 // the keys for search. Third, the masters must vote for the epoch of the ownership transfer. The source pauses the
 // slots only after the reply, so none of these waits delays a client.
-import { invariant, stepChecks } from "../resp/invariant.ts";
+import { invariant, stepChecks } from "../base/invariant.ts";
 import { IndexWait } from "./index-wait.ts";
 
 export type ImportPhase = "snapshot" | "streaming" | "transferring" | "taken" | "dropped" | "cancelled";

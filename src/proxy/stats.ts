@@ -1,5 +1,6 @@
 // Serves a pool's `stats_port`. `GET /health` is a health check for failover between proxies. Any other
 // request, or a connection that sends nothing, receives the statistics in Twemproxy's format.
+import { byteText } from "../base/byte-text.ts";
 import { VERSION } from "../config/version.ts";
 import { after, nowMs, pause, steadyMs } from "../io/clock.ts";
 import { machineName } from "../io/process.ts";
@@ -12,7 +13,6 @@ import {
 } from "../io/serving/http-response.ts";
 import { listenOnAll } from "../io/serving/listen.ts";
 import type { Connection, ConnectionHandler, Listener } from "../io/sockets.ts";
-import { byteText } from "../resp/byte-text.ts";
 import { encodeRequest } from "../resp/encode.ts";
 import { poolExpiryFields } from "./config/certificates.ts";
 import type { SessionPool } from "./sharded/router.ts";

@@ -6,9 +6,9 @@
 // A RESTORE must be buffered completely and executes in one step. A large collection is therefore split into
 // many commands that each add a few elements, so that no step takes time proportional to the size of the
 // value. These commands do not overwrite, so the key of a large collection must not exist beforehand.
+import { bytesOf } from "../base/byte-text.ts";
+import { joinBytes } from "../base/copies.ts";
 import type { Rdb } from "../engine/rdb.ts";
-import { bytesOf } from "../resp/byte-text.ts";
-import { joinBytes } from "../resp/copies.ts";
 import { encodeAround, encodeRequest, type LongRequest, type Part } from "../resp/encode.ts";
 import {
   CollectedValue,
@@ -16,11 +16,11 @@ import {
   SMALL_VALUE_BYTES,
   SPLITTABLE_TYPES,
 } from "./collected-value.ts";
-import type { KeyspaceSink } from "./keyspace-sink.ts";
 import { corruptValue } from "./errors.ts";
+import { formatIndexChange, type StoredIndex } from "./indexes/stored-index.ts";
+import type { KeyspaceSink } from "./keyspace-sink.ts";
 import { PayloadBuilder } from "./payload.ts";
 import type { RdbKey, RdbSink, RdbValue } from "./sink.ts";
-import { formatIndexChange, type StoredIndex } from "./indexes/stored-index.ts";
 import { CONTROL_RECORD_FIELD } from "./writer.ts";
 
 /** Placeholder key for a command that creates no key, such as FUNCTION LOAD. */

@@ -1,6 +1,6 @@
 // The errors of reading an RDB.
-import { byteText } from "../resp/byte-text.ts";
-import { quoteIfNeeded } from "../resp/words.ts";
+import { byteText } from "../base/byte-text.ts";
+import { quoteIfNeeded } from "../base/words.ts";
 
 /** The input is corrupt or truncated, or contains data that this server does not support. */
 export class RdbError extends Error {

@@ -13,8 +13,8 @@ import {
   RDB_TYPE_TEMPLATE_LISTPACK_REF,
   RDB_VERSION_TEMPLATES,
 } from "../../assembly/rdb/format.ts";
-import { bytesOf, byteText } from "../resp/byte-text.ts";
-import { joinBytes } from "../resp/copies.ts";
+import { bytesOf, byteText } from "../base/byte-text.ts";
+import { joinBytes } from "../base/copies.ts";
 import { SMALL_VALUE_BYTES } from "./collected-value.ts";
 import { corruptValue, keyText, RdbError, UnsupportedDataError } from "./errors.ts";
 import { listpackElements } from "./listpack.ts";

@@ -1,7 +1,7 @@
 // The first nine bytes of an RDB file: `REDIS` and a version of four digits, or `VALKEY` and one of three.
 import { RDB_VERSION_TEMPLATES, RDB_VERSION_VALKEY } from "../../assembly/rdb/format.ts";
-import { bytesOf, byteText } from "../resp/byte-text.ts";
-import { quoteIfNeeded } from "../resp/words.ts";
+import { bytesOf, byteText } from "../base/byte-text.ts";
+import { quoteIfNeeded } from "../base/words.ts";
 import { RdbError, SkippableDataError, UnsupportedDataError } from "./errors.ts";
 import { otherFormatText } from "./foreign-formats.ts";
 

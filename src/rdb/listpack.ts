@@ -1,7 +1,7 @@
 // Decodes a listpack outside the engine. It serves only hash templates, which the engine never sees.
 //
 //   | total bytes u32 | count u16 | per element: encoding, data, back length | 255 |
-import { bytesOf } from "../resp/byte-text.ts";
+import { bytesOf } from "../base/byte-text.ts";
 
 const HEAD_BYTES = 6;
 const END = 255;

@@ -2,7 +2,7 @@
 //
 //   | 000LLLLL | L + 1 literal bytes |
 //   | LLLDDDDD | if L is 7: a byte that is added to L | DDDDDDDD |     repeats L + 2 bytes from D + 1 bytes back
-import { joinBytes } from "../resp/copies.ts";
+import { joinBytes } from "../base/copies.ts";
 import { RdbError } from "./errors.ts";
 
 /** The greatest distance of a back reference. */

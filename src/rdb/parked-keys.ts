@@ -5,11 +5,11 @@
 // wait on the JavaScript heap, and are restored last.
 import { ALL_DATABASES, LOOKUP_NO_TOUCH, PAGE_BYTES, TYPE_STRING } from "../../assembly/abi.ts";
 import { RDB_TYPE_STRING } from "../../assembly/rdb/format.ts";
+import { joinBytes } from "../base/copies.ts";
 import type { IncomingValue } from "../engine/incoming.ts";
 import type { Keys } from "../engine/keys.ts";
 import type { Memory } from "../engine/memory.ts";
 import type { Rdb } from "../engine/rdb.ts";
-import { joinBytes } from "../resp/copies.ts";
 import { OUT_OF_MEMORY } from "../resp/errors.ts";
 import type { RdbKey } from "./sink.ts";
 

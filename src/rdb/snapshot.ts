@@ -16,12 +16,12 @@
 // are hidden from clients. The snapshot reads a moved slot from its new database, and writes the slot under
 // the database number that it had at the start.
 import { SLOT_COUNT } from "../../assembly/abi.ts";
-import type { Bytes } from "../engine/scratch.ts";
-import { byteText } from "../resp/byte-text.ts";
-import { GrowingBytes } from "../resp/growing-bytes.ts";
-import type { RdbOrigin, RdbWriter } from "./writer.ts";
+import { byteText } from "../base/byte-text.ts";
 import { inStage, liveDatabase, type Stage } from "../engine/keyspace/staging.ts";
 import { pinnedDatabaseOf } from "../engine/pinned-slots.ts";
+import type { Bytes } from "../engine/scratch.ts";
+import { GrowingBytes } from "../resp/growing-bytes.ts";
+import type { RdbOrigin, RdbWriter } from "./writer.ts";
 
 /**
  * Keys that are written early are buffered, and flushed to the file once the buffer reaches this many bytes.

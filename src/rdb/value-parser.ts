@@ -12,7 +12,7 @@ import {
   RDB_LENGTH_6,
   RDB_LENGTH_64,
 } from "../../assembly/rdb/format.ts";
-import { bytesOf } from "../resp/byte-text.ts";
+import { bytesOf } from "../base/byte-text.ts";
 import { RdbError } from "./errors.ts";
 import type { RdbCodec, RdbValue } from "./sink.ts";
 

@@ -2,8 +2,8 @@
 // master, the backlog receives every propagated write command (a "record"), plus commands that exist only in
 // the replication stream (PING, REPLCONF GETACK). On a replica, the backlog is a byte-for-byte copy of the
 // master's stream, so offsets match on both nodes.
+import { joinBytes } from "../base/copies.ts";
 import { RecordStream } from "../log/record-stream.ts";
-import { joinBytes } from "../resp/copies.ts";
 import { encodeRequest } from "../resp/encode.ts";
 
 /** The commands that advance the offset without changing data. */

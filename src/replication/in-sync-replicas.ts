@@ -20,9 +20,9 @@
 //    replica has all the data that the master had when the replica connected.
 // 4. The RDB of a full sync includes the last record before the snapshot. An in-sync replica that needs a
 //    full sync therefore stays in the set, even if its master fails in the meantime.
+import { invariant, stepChecks } from "../base/invariant.ts";
 import type { KnownEpochs } from "../cluster/state/failover.ts";
 import { CONTROL_RECORD_PREFIX } from "../log/record-stream.ts";
-import { invariant, stepChecks } from "../resp/invariant.ts";
 
 export interface InSyncReplicas {
   /** Number of in-sync replicas that must have a write before it is committed. */

@@ -1,6 +1,6 @@
 // PSYNC negotiation: the master's choice between a partial resync and a full sync, and the replica's parsing
 // of the reply.
-import { toUnicode } from "../resp/byte-text.ts";
+import { toUnicode } from "../base/byte-text.ts";
 import { type History, isOffset, isReplId } from "./history.ts";
 
 /** The longest lease of REPLCONF WRITE-HOLD, which postpones writes until the same client sends PSYNC. */

@@ -4,10 +4,10 @@
 //
 //   idle -> waiting -> connecting -> ping -> replconf -> psync -> (transfer -> loading) -> online
 //             ^------------------------------ any error -------------------------------------'
-import { byteText, toUnicode } from "../resp/byte-text.ts";
+import { byteText, toUnicode } from "../base/byte-text.ts";
+import { invariant, stepChecks } from "../base/invariant.ts";
 import { encodeRequest, type Part } from "../resp/encode.ts";
 import { PSYNC_FAILOVER_TO_MASTER } from "../resp/errors.ts";
-import { invariant, stepChecks } from "../resp/invariant.ts";
 import { EPOCHS_CAPABILITY, MASTER_CAPABILITY, MEMBER_CAPABILITY } from "./in-sync-replicas.ts";
 import { LinkSilence } from "./link-silence.ts";
 import { PayloadReader } from "./payload.ts";

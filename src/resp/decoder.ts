@@ -9,7 +9,7 @@
 // The grammar, limits and error messages are those of Redis 7.0. As in Redis, the two bytes after a bulk
 // string's data are skipped without checking that they are CRLF.
 
-import { integerAt, NOT_INTEGER } from "./integer.ts";
+import { integerAt, NOT_INTEGER } from "../base/integer.ts";
 import { argumentCountAt, decodeArguments, MAX_SHORT_BULK_BYTES } from "./short-requests.ts";
 
 /**

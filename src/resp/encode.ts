@@ -1,6 +1,6 @@
 // Encodes commands as RESP multibulk requests, for sending to a server, for the replication stream and for
 // the AOF.
-import { copyBytes } from "./copies.ts";
+import { copyBytes } from "../base/copies.ts";
 
 const CR = 13;
 const LF = 10;

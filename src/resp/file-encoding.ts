@@ -1,6 +1,6 @@
 // Decodes a text file as editors save it. Input and output are byte strings (byte-text.ts).
 import { Buffer } from "node:buffer";
-import { fromUnicode } from "./byte-text.ts";
+import { fromUnicode } from "../base/byte-text.ts";
 
 /** UTF-8 byte order marks at the start of a line: concatenated files have them in the middle. */
 const BYTE_ORDER_MARKS = /(?<=^|\n)(?:\xef\xbb\xbf)+/g;

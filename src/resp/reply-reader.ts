@@ -1,10 +1,10 @@
 // Parses a server's replies, for code in which slotmesh acts as a client. An incomplete reply is parsed again
 // from its start when more bytes arrive. That would take quadratic time for a long reply, so a scanner first
 // finds the end of such a reply.
-import { bytesOf, byteText } from "./byte-text.ts";
+import { bytesOf, byteText } from "../base/byte-text.ts";
+import { integerAt, NOT_INTEGER } from "../base/integer.ts";
+import { printableLine } from "../base/printable.ts";
 import { ReplyError } from "./errors.ts";
-import { integerAt, NOT_INTEGER } from "./integer.ts";
-import { printableLine } from "./printable.ts";
 import { ReplyScanner } from "./reply-scanner.ts";
 
 /**

@@ -1,9 +1,9 @@
 // Encodes RESP2 and RESP3 replies into an arena (a growable output buffer). Command handlers write all their
 // replies through the `Reply` class.
 import { Buffer } from "node:buffer";
-import { isAscii } from "./ascii.ts";
-import { fromUnicode } from "./byte-text.ts";
-import { copyBytes } from "./copies.ts";
+import { isAscii } from "../base/ascii.ts";
+import { fromUnicode } from "../base/byte-text.ts";
+import { copyBytes } from "../base/copies.ts";
 import type { ReplyError } from "./errors.ts";
 
 /** A growable byte buffer to which replies are appended. */

@@ -1,9 +1,9 @@
 // The `redis` table of the Lua API: `redis.call`, `redis.pcall`, `redis.log` and the other functions and
 // constants.
 import { STATE_ARGC } from "../../assembly/abi.ts";
+import { byteText } from "../base/byte-text.ts";
 import type { ReplyArena } from "../engine/arena.ts";
 import type { RequestArena } from "../engine/request-memory.ts";
-import { byteText } from "../resp/byte-text.ts";
 import { REDIS_VERSIONS } from "../resp/compatibility.ts";
 import { LUA_TSTRING, type Pointer } from "./lua/c-api.ts";
 import { POLL_INTERVAL } from "./lua/imports.ts";

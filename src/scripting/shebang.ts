@@ -1,7 +1,7 @@
 // Parses a script's optional shebang line, such as `#!lua flags=no-writes,allow-stale`. The flags declare
 // what the script does and in which server states it may run. A script without a shebang declares nothing, so
 // each command that it calls is checked individually.
-import { byteText } from "../resp/byte-text.ts";
+import { byteText } from "../base/byte-text.ts";
 import { ReplyError } from "../resp/errors.ts";
 
 const NEWLINE = 10;

@@ -1,4 +1,6 @@
 // Converts the entries of a catalog to and from their stored form (rdb/indexes/stored-index.ts).
+import { toUnicode } from "../base/byte-text.ts";
+import { onOneLine } from "../base/words.ts";
 import { isSameLineage, supersedes } from "../catalog/catalog.ts";
 import { type SearchCommandSink, translateRediSearchCommand } from "../rdb/indexes/redisearch-commands.ts";
 import {
@@ -10,9 +12,7 @@ import {
   UnsupportedSearchError,
 } from "../rdb/indexes/stored-index.ts";
 import type { RdbCodec } from "../rdb/sink.ts";
-import { toUnicode } from "../resp/byte-text.ts";
 import { ReplyError } from "../resp/errors.ts";
-import { onOneLine } from "../resp/words.ts";
 import { moveAlias } from "./aliases.ts";
 import type { Catalog, CatalogEntry } from "./catalog.ts";
 import { parseSynonymUpdate } from "./definition/alteration.ts";

@@ -1,7 +1,7 @@
 // The inputs (events) and outputs (effects) of the sentinel state machine (machine.ts). Handling one event is
 // called a step. A `ChannelId` identifies a connection, not a Pub/Sub channel.
-import type { ReplyValue } from "../resp/reply-reader.ts";
 import type { LogLevel } from "../cluster/events.ts";
+import type { ReplyValue } from "../resp/reply-reader.ts";
 import type { ChannelId } from "./link.ts";
 import type { ScriptExit } from "./scripts.ts";
 
@@ -32,7 +32,7 @@ export type SentinelEffect =
   | { readonly type: "disconnect"; readonly channel: ChannelId }
   /**
    * Send a request, queueing it if the connection is not established yet. Strings have one character per byte
-   * (resp/byte-text.ts).
+   * (base/byte-text.ts).
    */
   | { readonly type: "send"; readonly channel: ChannelId; readonly request: readonly string[] }
   | { readonly type: "resolve"; readonly host: string }

@@ -10,8 +10,8 @@
 //
 // If two ticks are more than `tilt-trigger` (2 s) apart, the sentinel enters TILT mode, which suspends
 // failure detection and failovers for `tilt-period` (30 s).
+import { fromUnicode } from "../base/byte-text.ts";
 import type { Random } from "../cluster/options.ts";
-import { fromUnicode } from "../resp/byte-text.ts";
 import { checkDown, checkObjectivelyDown } from "./availability.ts";
 import { closeCommandConnection, closeHelloConnection, reconnect, sendPeriodically } from "./connections.ts";
 import { askPeers } from "./election.ts";

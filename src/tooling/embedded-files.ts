@@ -4,15 +4,15 @@ import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { fileURLToPath } from "node:url";
 import { deflateRawSync } from "node:zlib";
+import { readPageFiles } from "../dashboard/page-files.ts";
 import { moduleFile } from "../engine/wasm-files.ts";
-import { readPageFiles } from "../http/page-files.ts";
 import { STEMMER_MODULES } from "../search/analysis/languages.ts";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 const WASM_FILES = /[\\/]engine[\\/]wasm-files\.ts$/;
 const REGEX_LIBRARY = /[\\/]engine[\\/]regex[\\/]library\.ts$/;
 const STEMMER_LIBRARY = /[\\/]search[\\/]analysis[\\/]stemmer-library\.ts$/;
-const PAGE_FILES = /[\\/]http[\\/]page-files\.ts$/;
+const PAGE_FILES = /[\\/]dashboard[\\/]page-files\.ts$/;
 const IMPORTS = `
   import { Buffer } from "node:buffer";
   import { builtin } from ${JSON.stringify(`${ROOT}src/io/runtime.ts`)};`;
@@ -61,7 +61,7 @@ const withEngine = (embed: Embed): Bun.BunPlugin => ({
   },
 });
 
-/** A bundler plugin that replaces src/http/page-files.ts with the page's files as base64. */
+/** A bundler plugin that replaces src/dashboard/page-files.ts with the page's files as base64. */
 const withPage = (embed: Embed): Bun.BunPlugin => ({
   name: "page",
   setup(build) {

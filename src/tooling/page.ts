@@ -3,9 +3,9 @@ import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { basename } from "node:path";
 import { fileURLToPath } from "node:url";
 import { gzipSync } from "node:zlib";
-import { builtPageFile } from "../http/page-files.ts";
+import { builtPageFile } from "../dashboard/page-files.ts";
 
-const SOURCES = fileURLToPath(new URL("../http/page/", import.meta.url));
+const SOURCES = fileURLToPath(new URL("../dashboard/page/", import.meta.url));
 
 /** Replaces a changed file atomically, because another process may be reading it. */
 function update(name: string, contents: string): void {

@@ -1,4 +1,5 @@
 // Compares the cluster states of running nodes. Both cluster simulators use it to detect convergence.
+import { bitmapsEqual } from "../../src/base/slot-bitmap.ts";
 import {
   FLAG_FAIL,
   FLAG_HANDSHAKE,
@@ -7,7 +8,6 @@ import {
   FLAG_PFAIL,
   FLAG_REPLICA,
 } from "../../src/cluster/bus/message.ts";
-import { bitmapsEqual } from "../../src/cluster/bus/slot-bitmap.ts";
 import type { ClusterNode } from "../../src/cluster/node.ts";
 import type { ClusterState } from "../../src/cluster/state.ts";
 

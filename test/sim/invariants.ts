@@ -1,12 +1,12 @@
 // Safety invariants of the cluster protocol. The simulator checks them after every event, under any
 // combination of faults.
+import { hasSlot, slotRanges, slotsIn } from "../../src/base/slot-bitmap.ts";
 import type { BusMessage, NodeId } from "../../src/cluster/bus/message.ts";
-import { mayBeReplaced } from "../../src/cluster/claims.ts";
 import { isSlotmeshMessage, KINDS } from "../../src/cluster/failover/write-acks/messages.ts";
+import { mayBeReplaced } from "../../src/cluster/claims.ts";
 import { isReplica } from "../../src/cluster/node.ts";
 import { parseNodesConf } from "../../src/cluster/nodes-conf.ts";
 import { route, type RouteRequest, servesAsking } from "../../src/cluster/route.ts";
-import { hasSlot, slotRanges, slotsIn } from "../../src/cluster/bus/slot-bitmap.ts";
 import { firstDueAtMs } from "../../src/cluster/tick.ts";
 import type { SimNode } from "./sim-node.ts";
 import type { WorldContext } from "./world-context.ts";

@@ -2,9 +2,9 @@
 // and a redis-server use two, one per direction. The nodes must return to these numbers after connections
 // break.
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
-import { bytesOf } from "../../src/resp/byte-text.ts";
-import { World } from "./world.ts";
+import { bytesOf } from "../../src/base/byte-text.ts";
 import { repetitions } from "../support/repetitions.ts";
+import { World } from "./world.ts";
 
 // Simulations are CPU-bound and can be slow on a busy machine.
 setDefaultTimeout(120_000);

@@ -1,7 +1,7 @@
 // Simulation tests of Pub/Sub over the cluster bus. A slotmesh node sends a message only to nodes with
 // matching subscribers, but must still reach every subscriber that Redis's broadcast would reach.
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
-import { bytesOf } from "../../src/resp/byte-text.ts";
+import { bytesOf } from "../../src/base/byte-text.ts";
 import { pickSeed, Random } from "../support/random.ts";
 import { repetitions } from "../support/repetitions.ts";
 import { subscriptionKeyOf } from "./subscribers.ts";

@@ -1,5 +1,6 @@
 // The Pub/Sub subscribers of a simulated node. Tracks their subscriptions and records the messages that reach
 // them.
+import { bytesOf, byteText } from "../../src/base/byte-text.ts";
 import {
   type Interest,
   buildInterest,
@@ -7,7 +8,6 @@ import {
   channelKey,
   patternKey,
 } from "../../src/cluster/bus/interest.ts";
-import { bytesOf, byteText } from "../../src/resp/byte-text.ts";
 
 /**
  * Returns the form in which a node advertises a subscription to its peers, so that the peers forward only

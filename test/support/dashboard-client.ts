@@ -1,10 +1,10 @@
 // A client of the dashboard's HTTP server that does what the page does, without a browser.
-import type { NodeState, Snapshot, TimelineEntry } from "../../src/monitor/model.ts";
-import type { ActionRequest, ActionState, Api, ApiError, Events } from "../../src/http/protocol.ts";
+import type { NodeState, Snapshot, TimelineEntry } from "../../src/dashboard/polling/model.ts";
+import type { ActionRequest, ActionState, Api, ApiError, Events } from "../../src/dashboard/protocol.ts";
 import type { Scope } from "./cleanup.ts";
 import { eventually } from "./eventually.ts";
-import { type Child, spawn, type SpawnOptions } from "./process.ts";
 import { type Runtime, slotmesh, TESTED_RUNTIME } from "./install/runtimes.ts";
+import { type Child, spawn, type SpawnOptions } from "./process.ts";
 import { tempDir } from "./temp.ts";
 
 const TIMEOUT_MS = 70_000;

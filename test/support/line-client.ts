@@ -1,5 +1,5 @@
 // A client of a bare node that takes requests as lines with redis-cli's quoting, and returns decoded replies.
-import { splitWords } from "../../src/resp/words.ts";
+import { splitWords } from "../../src/base/words.ts";
 import type { Node } from "../../src/server/node.ts";
 import { Peer } from "./node.ts";
 import { plain, type Plain, ReplyReader } from "./resp.ts";

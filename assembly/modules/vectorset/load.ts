@@ -1,17 +1,17 @@
 // Reads the RDB form of a vector set (save.ts).
 import { REFUSED_OUT_OF_MEMORY } from "../../abi";
-import { alloc, free } from "../../heap/heap";
-import { RDB_PAYLOAD_DAMAGED } from "../../rdb/format";
-import { Field } from "../../rdb/module/field";
 import { Column } from "../../columns/column";
 import { idOf } from "../../columns/ids";
 import { NO_ID } from "../../columns/rows";
-import { setRange } from "../../vector/quantized";
-import { finishRestoration, restoreLink, restoreNode } from "../../vector/restoration";
-import { NO_NODE } from "../../vector/store";
+import { alloc, free } from "../../heap/heap";
+import { RDB_PAYLOAD_DAMAGED } from "../../rdb/format";
+import { Field } from "../../rdb/module/field";
 import { Leaf } from "../../tree/node";
 import { foundCell, foundLeaf, searchScore } from "../../tree/search";
 import { insertCell, releaseTree } from "../../tree/tree";
+import { setRange } from "../../vector/quantized";
+import { finishRestoration, restoreLink, restoreNode } from "../../vector/restoration";
+import { NO_NODE } from "../../vector/store";
 import { matrixBytesOf, refuseMatrix } from "./projection";
 import { Quantization } from "./quantization";
 import { HAS_ATTRIBUTES, HAS_MATRIX, HEADER_FIELDS, MAX_TWIN_ROOM, Part } from "./save";

@@ -1,8 +1,8 @@
 // Finds the elements that are nearest to a vector, and that satisfy a filter.
-import { Scratch } from "../../heap/scratch";
-import { VECTOR_DONE, VECTOR_NO_MEMORY, VECTOR_OVERDUE, scanStore } from "../../vector/query";
 import { Candidate, Candidates, Queue } from "../../heap/queue";
+import { Scratch } from "../../heap/scratch";
 import { Item } from "../../table/item";
+import { VECTOR_DONE, VECTOR_NO_MEMORY, VECTOR_OVERDUE, scanStore } from "../../vector/query";
 import { matchesFilter } from "./filter/index";
 import { Work } from "./filter/work";
 import { VectorSet } from "./set";

@@ -6,10 +6,10 @@
 import { VECTOR_HNSW } from "../../abi";
 import { Names } from "../../columns/names";
 import { NO_ID } from "../../columns/rows";
+import { createItem } from "../../table/item";
 import { Graph } from "../../vector/graph";
 import { VectorIndex } from "../../vector/index";
 import { Scale } from "../../vector/quantized";
-import { createItem } from "../../table/item";
 import { matrixBytesOf } from "./projection";
 import { Quantization, metricOf, rawBytesOf } from "./quantization";
 

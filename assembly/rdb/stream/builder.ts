@@ -2,6 +2,8 @@
 // that reads one part of the stream (see the constants below) at a time into the value under construction
 // (../builder.ts). A part is consumed completely or not at all. The machine's state is stored in the load
 // state of ../load.ts.
+import { isListpack } from "../../formats/listpackcheck";
+import { free } from "../../heap/heap";
 import { resetLastId } from "../../streamstore/append";
 import { assignSerial, enqueue, findQueued } from "../../streamstore/claimorder";
 import {
@@ -27,8 +29,6 @@ import {
 } from "../../streamstore/producers";
 import { updateFirstId } from "../../streamstore/remove";
 import { Consumer, Group, Pending, Stream } from "../../streamstore/stream";
-import { isListpack } from "../../formats/listpackcheck";
-import { free } from "../../heap/heap";
 import { Entry } from "../../table/entry";
 import { builtEntry } from "../builder";
 import { RDB_TYPE_STREAM, RDB_TYPE_STREAM_3, RDB_TYPE_STREAM_4, RDB_TYPE_STREAM_5 } from "../format";

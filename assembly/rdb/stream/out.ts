@@ -16,13 +16,13 @@
 //
 // Before type 27 every pending ID needs an owner. NACKed IDs are then written for the consumer with the empty
 // name. Their delivery time is 0, so any consumer can still claim them at once.
+import { Listpack } from "../../formats/listpack";
 import { Queued } from "../../streamstore/claimorder";
 import { findConsumer } from "../../streamstore/groups";
 import { IdCell, IdTree, endCell, findId, nextCell, seekAfter, seekId } from "../../streamstore/idtree";
 import { Name, Names } from "../../streamstore/names";
 import { Idempotence, defaultDurationSeconds, defaultMaxMessages } from "../../streamstore/producers";
 import { Consumer, Group, NEVER_ACTIVE, Pending, Stream } from "../../streamstore/stream";
-import { Listpack } from "../../formats/listpack";
 import { Item } from "../../table/item";
 import { RDB_TYPE_STREAM_2, RDB_TYPE_STREAM_4, RDB_TYPE_STREAM_5 } from "../format";
 import { LongText, writeText } from "../text";

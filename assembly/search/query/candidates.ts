@@ -11,9 +11,9 @@ import {
   FILTER_RANGE,
   FILTER_TERMS,
 } from "../../abi";
+import { readId } from "../../columns/ids";
 import { Gap } from "../store/block";
 import { Cursor } from "../store/cursor";
-import { readId } from "../../columns/ids";
 import { Document } from "../store/index";
 import { Postings } from "../store/postings";
 import { isVisible } from "./evaluate";

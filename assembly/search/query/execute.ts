@@ -9,10 +9,10 @@ import {
   SEARCH_OVERDUE,
   SEARCH_TEXT_FLAG,
 } from "../../abi";
+import { idOf } from "../../columns/ids";
+import { leadingValue } from "../../columns/names";
 import { takeSearchHits } from "../../env";
 import { Scratch } from "../../heap/scratch";
-import { leadingValue } from "../../columns/names";
-import { idOf } from "../../columns/ids";
 import { Document, SearchIndex } from "../store/index";
 import { Numbers } from "../store/record";
 import { hasExactCandidates, visitCandidates } from "./candidates";

@@ -1,10 +1,10 @@
 // Lists the tags of a field that at least one permitted document has.
 import { SEARCH_RANGE_BYTES } from "../../abi";
 import { equal } from "../../base/bytes";
+import { idOf } from "../../columns/ids";
 import { Scratch } from "../../heap/scratch";
 import { Item } from "../../table/item";
 import { Cursor } from "../store/cursor";
-import { idOf } from "../../columns/ids";
 import { SearchIndex } from "../store/index";
 import { Pattern } from "./filter";
 import { countPermitted } from "./permissions";

@@ -12,13 +12,13 @@ import {
 } from "../../abi";
 import { equal } from "../../base/bytes";
 import { mergeSort } from "../../base/sort";
+import { idOf } from "../../columns/ids";
+import { NO_ID } from "../../columns/rows";
 import { Scratch } from "../../heap/scratch";
 import { Item } from "../../table/item";
 import { Cursor } from "../store/cursor";
-import { idOf } from "../../columns/ids";
 import { Document } from "../store/index";
 import { DocumentRecord } from "../store/record";
-import { NO_ID } from "../../columns/rows";
 import { Node, Pattern } from "./filter";
 import { matchesPattern } from "./patterns";
 import { countPermitted } from "./permissions";

@@ -2,9 +2,9 @@
 // take the key's entry, change nothing, and return byte strings in STATE_RESULT_PTR and STATE_RESULT_LENGTH.
 import { SOURCE_BUFFER_BYTES, STATE_RESULT_LENGTH, STATE_RESULT_PTR } from "../../abi";
 import { slotOf } from "../../base/crc16";
-import { JSON_KIND } from "../../modules/json/value";
 import { isHash } from "../../hash/value";
 import { lookupPeek } from "../../keyspace/expiry";
+import { JSON_KIND } from "../../modules/json/value";
 import { Entry } from "../../table/entry";
 import { FINGERPRINT } from "./fingerprint";
 

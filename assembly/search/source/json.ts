@@ -9,6 +9,7 @@ import {
   SOURCE_OBJECT,
   SOURCE_STRING,
 } from "../../abi";
+import { recordOf } from "../../kinds/extended";
 import { Budget } from "../../modules/json/budget";
 import { compilePath } from "../../modules/json/path/compile";
 import { findValues, releasePaths } from "../../modules/json/path/evaluate";
@@ -19,7 +20,6 @@ import { Cell, Cells, NULL, TRUE } from "../../modules/json/tree/cell";
 import { Document } from "../../modules/json/tree/document";
 import { ArrayNode, Container, StringNode } from "../../modules/json/tree/nodes";
 import { doubleOf } from "../../modules/json/tree/scalars";
-import { recordOf } from "../../kinds/extended";
 import { setResult, sourceBuffer } from "./document";
 import { FINGERPRINT } from "./fingerprint";
 

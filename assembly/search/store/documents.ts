@@ -1,14 +1,14 @@
 // Adds, replaces and removes the documents of an index.
 import { slotOf } from "../../base/crc16";
 import { mergeSort } from "../../base/sort";
+import { createWithId, idOf, setId } from "../../columns/ids";
+import { NO_ID } from "../../columns/rows";
 import { Item } from "../../table/item";
 import { findMember, insertMember, releaseMembers, removeMember } from "../../table/members";
-import { createWithId, idOf, setId } from "../../columns/ids";
 import { SearchIndex } from "./index";
 import { link, unlink } from "./links";
 import { MERGER, Patch } from "./patch";
 import { DocumentRecord, EMPTY_RECORD, Entry } from "./record";
-import { NO_ID } from "../../columns/rows";
 
 const EMPTY = changetype<DocumentRecord>(EMPTY_RECORD);
 

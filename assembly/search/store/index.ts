@@ -6,14 +6,14 @@
 // The keys are a hash table (table/members.ts) of items with their document's id (columns/ids.ts). After the schema's fields
 // comes one whose numbers are the documents' recheck times.
 import { SEARCH_GROUPS } from "../../abi";
+import { Meter } from "../../columns/meter";
+import { NO_ID, Rows } from "../../columns/rows";
 import { alloc, free } from "../../heap/heap";
 import { TABLE_RECORD } from "../../table/record";
 import { VectorIndex } from "../../vector/index";
 import { Dictionary } from "./dictionary";
-import { Meter } from "../../columns/meter";
 import { Postings } from "./postings";
 import { DocumentRecord } from "./record";
-import { NO_ID, Rows } from "../../columns/rows";
 
 /** In its row, a document is followed by the fingerprints of its groups of fields, as doubles. */
 @unmanaged

@@ -2,14 +2,14 @@
 // skip what another version of the record has too, so an update touches only what has changed.
 import { SEARCH_NUMBERS_ID, SEARCH_SORT_VALUE_ID } from "../../abi";
 import { equal } from "../../base/bytes";
+import { idItemOf } from "../../columns/ids";
+import { NO_ID } from "../../columns/rows";
 import { Item } from "../../table/item";
 import { Leaf } from "../../tree/node";
 import { foundCell, foundLeaf, searchMember } from "../../tree/search";
 import { insertCell, removeCell } from "../../tree/tree";
-import { idItemOf } from "../../columns/ids";
 import { SearchIndex } from "./index";
 import { DocumentRecord } from "./record";
-import { NO_ID } from "../../columns/rows";
 
 /** Adds the parts of `record` that `linked` lacks. Returns false if out of memory, with only some of them added. */
 export function link(index: SearchIndex, doc: u32, record: DocumentRecord, linked: DocumentRecord): bool {

@@ -3,10 +3,10 @@
 //
 // A list of one document has no block, and `root` is the document. With one block (block.ts), `root` is the block.
 // Otherwise `root` is a directory: the addresses of the blocks, in order.
+import { Meter } from "../../columns/meter";
 import { sizeOf } from "../../heap/heap";
 import { relocateBlock } from "../../kinds/relocation";
 import { Block } from "./block";
-import { Meter } from "../../columns/meter";
 
 @unmanaged
 export class Postings {

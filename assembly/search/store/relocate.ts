@@ -1,5 +1,7 @@
 // The search indexes' part of a defragmentation pass (services/defrag.ts). The cursor between steps is an index, a part
 // of it, and a position in that part.
+import { idItemOf } from "../../columns/ids";
+import { NO_ID } from "../../columns/rows";
 import { free } from "../../heap/heap";
 import { copyIfQuarantined } from "../../heap/sparse";
 import {
@@ -16,10 +18,8 @@ import { findMember, replaceMember } from "../../table/members";
 import { TableRecord } from "../../table/record";
 import { movedItem, relocatePath } from "../../tree/move";
 import { countCells } from "../../tree/tree";
-import { idItemOf } from "../../columns/ids";
 import { Document, Field, INDEXES, SearchIndex, indexOf } from "./index";
 import { fieldOfEntry } from "./links";
-import { NO_ID } from "../../columns/rows";
 
 const HEADERS: u32 = 0;
 const KEY_TABLE: u32 = 1;

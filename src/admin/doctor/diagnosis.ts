@@ -1,9 +1,11 @@
 // Runs all checks on a survey. The checks are pure functions.
-import { printableLine } from "../../resp/printable.ts";
+import { byNumber } from "../../base/numbers.ts";
+import { printableLine } from "../../base/printable.ts";
+import { locateDatabases } from "../pinned/databases.ts";
 import { guaranteeLines } from "../text/guarantees.ts";
-import { byNumber } from "../text/numbers.ts";
 import { checkCapacity } from "./checks/capacity.ts";
 import { checkCoverage } from "./checks/coverage.ts";
+import { checkDatabases } from "./checks/databases.ts";
 import { checkDrift } from "./checks/drift.ts";
 import { checkElections } from "./checks/elections.ts";
 import { withSafeRemedies } from "./checks/last-copies.ts";
@@ -16,8 +18,6 @@ import { checkSecurity } from "./checks/security.ts";
 import { checkTopology } from "./checks/topology.ts";
 import type { DoctorSurvey } from "./facts.ts";
 import { type Domain, type Finding, FINDING_IDS, type Report, SEVERITIES } from "./model.ts";
-import { locateDatabases } from "../pinned/databases.ts";
-import { checkDatabases } from "./checks/databases.ts";
 
 const CHECKS = [
   checkTopology,

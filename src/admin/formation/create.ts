@@ -1,14 +1,14 @@
 // Implements `slotmesh create`: forms a cluster from running, empty nodes of slotmesh, Redis or Valkey.
-import { PASSWORD_ADVICE } from "../../cluster/bus/transport.ts";
-import { OperatorError } from "../../client/errors.ts";
-import { rangeText } from "../../cluster/bus/slot-bitmap.ts";
+import { count } from "../../base/numbers.ts";
+import { printableLine } from "../../base/printable.ts";
+import { rangeText } from "../../base/slot-bitmap.ts";
 import { type Address, addressText } from "../../client/address.ts";
+import { OperatorError } from "../../client/errors.ts";
 import type { Ask } from "../../client/link-pool.ts";
+import { PASSWORD_ADVICE } from "../../cluster/bus/transport.ts";
 import { resolveHost } from "../../io/dns.ts";
 import { pollUntilMet } from "../../io/time/polling.ts";
 import { isClusterOk } from "../../resp/info-fields.ts";
-import { printableLine } from "../../resp/printable.ts";
-import { count } from "../text/numbers.ts";
 import type { OperatorUi } from "../operator-ui.ts";
 import type { PlacedNode } from "../placement/model.ts";
 import { findViolations } from "../placement/violations.ts";

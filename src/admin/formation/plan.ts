@@ -6,7 +6,7 @@
 // 3. The replicas attach to their masters, and sync.
 // 4. The masters get their slots. This comes last, so that no slot accepts a write without its replicas.
 //
-// A local cluster has no clients yet, so launch/join.ts sends the same requests in a faster order.
+// A local cluster has no clients yet, so local-cluster/join.ts sends the same requests in a faster order.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import {
   addRanges,
@@ -15,7 +15,7 @@ import {
   rangeWords,
   type SlotRange,
   slotRanges,
-} from "../../cluster/bus/slot-bitmap.ts";
+} from "../../base/slot-bitmap.ts";
 import { type Address, addressText } from "../../client/address.ts";
 import {
   countSlots,

@@ -1,8 +1,8 @@
 // Decides whether a node is healthy. For a replica, the question is: could it take over now, without a loss or an
 // outage? Readiness, planned failovers, `failover`, `drain`, `status` and `doctor` all use this answer.
+import { sizeText } from "../../base/numbers.ts";
+import { printableLine } from "../../base/printable.ts";
 import { type Info, numberedIn, numberIn } from "../../resp/info-fields.ts";
-import { printableLine } from "../../resp/printable.ts";
-import { sizeText } from "../text/numbers.ts";
 
 /** A field that `readHealthInfo` adds to the INFO of a node after a failed save. */
 export const STOPPED_BY_SAVE = "stopped_by_save_error";

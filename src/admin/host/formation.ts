@@ -2,10 +2,10 @@
 // cluster, so hosts that have lost their disks cannot form a second cluster while another host is unreachable.
 // The first host in the sorted list sends all requests.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
-import { slotsIn } from "../../cluster/bus/slot-bitmap.ts";
+import { count } from "../../base/numbers.ts";
+import { slotsIn } from "../../base/slot-bitmap.ts";
 import { type Address, addressText } from "../../client/address.ts";
 import type { Ask } from "../../client/link-pool.ts";
-import { count } from "../text/numbers.ts";
 import { readCandidates, sendAll } from "../formation/candidates.ts";
 import { type Candidate, nextStage } from "../formation/plan.ts";
 import { planShards } from "../formation/shards.ts";

@@ -1,15 +1,15 @@
 // Runs one operation at a time on a cluster of hosts: an operator's, or the repair of a host. Both sides announce
 // themselves first and then look for the other, so they never both proceed.
+import { sum } from "../../base/numbers.ts";
 import type { Address } from "../../client/address.ts";
 import { type Ask, LinkPool } from "../../client/link-pool.ts";
 import { randomFraction } from "../../io/random.ts";
 import { numberIn } from "../../resp/info-fields.ts";
 import { OPERATION_CHANNEL, OPERATIONS_FIELD } from "../../resp/operation-channel.ts";
-import { sum } from "../text/numbers.ts";
-import type { OperatorUi } from "../operator-ui.ts";
 import { infoAt } from "../formation/candidates.ts";
 import type { LiveCluster } from "../live-cluster.ts";
 import { isUnreachable, viewOf } from "../node-view.ts";
+import type { OperatorUi } from "../operator-ui.ts";
 import { readState } from "./shared-state.ts";
 
 const TIMEOUT_MS = 5000;

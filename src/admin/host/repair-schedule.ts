@@ -1,7 +1,7 @@
 // Decides when a host repairs the placement: when it starts or joins, and when a failed node has returned. At
 // other times the host leaves the cluster alone, so that it does not undo a manual failover or disturb a drain.
+import { sum } from "../../base/numbers.ts";
 import { isUnreachable, type NodeView } from "../node-view.ts";
-import { sum } from "../text/numbers.ts";
 import type { NodeCheck } from "./node-check.ts";
 
 /** A node that has failed more recently may be restarting. A repair without it could cost needless full syncs. */

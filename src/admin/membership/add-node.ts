@@ -1,16 +1,17 @@
 // Implements `slotmesh add-node`: adds a running, empty node to a cluster, as a master with its share of the
 // slots or as a replica. If the node is already a member, for example after an interrupted run, only the
 // remaining steps are performed.
-import { PASSWORD_ADVICE } from "../../cluster/bus/transport.ts";
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
+import { printableLine } from "../../base/printable.ts";
 import { OperatorError } from "../../client/errors.ts";
 import { readInfo } from "../../client/info.ts";
+import { PASSWORD_ADVICE } from "../../cluster/bus/transport.ts";
 import { otherDatabasesText } from "../../cluster/solo.ts";
 import { resolveHost } from "../../io/dns.ts";
 import { pollUntil } from "../../io/time/polling.ts";
+import { keyCountsIn, otherDatabasesIn } from "../../resp/info-fields.ts";
 import { copyFunctions } from "../functions.ts";
 import { healthOf, isInSync } from "../health/health.ts";
-import type { NodeLine, NodeView } from "../node-view.ts";
 import {
   findNode,
   isAlive,
@@ -19,21 +20,20 @@ import {
   namesOf,
   parseAddress,
 } from "../live-cluster.ts";
+import type { NodeLine, NodeView } from "../node-view.ts";
 import type { OperatorUi } from "../operator-ui.ts";
-import type { Options } from "../reshard/operation.ts";
-import { Capacity } from "../reshard/memory/capacity.ts";
-import { makePlan } from "../reshard/planning.ts";
-import { mastersOf } from "../reshard/rebalance.ts";
+import { PINNED_DIRECTIVE } from "../pinned/databases.ts";
 import { placeReplicas } from "../placement/fewest.ts";
 import type { PlacedNode } from "../placement/model.ts";
 import { readPlacement } from "../placement/survey.ts";
 import { placementWarnings } from "../placement/texts.ts";
+import { Capacity } from "../reshard/memory/capacity.ts";
+import type { Options } from "../reshard/operation.ts";
+import { makePlan } from "../reshard/planning.ts";
+import { mastersOf } from "../reshard/rebalance.ts";
 import { SlotMoves } from "../reshard/slot-moves.ts";
 import { type SlotSurvey, surveyCluster } from "../reshard/survey.ts";
 import { NO_COPY, openNewNode, planUserCopy } from "../users/copy.ts";
-import { keyCountsIn, otherDatabasesIn } from "../../resp/info-fields.ts";
-import { printableLine } from "../../resp/printable.ts";
-import { PINNED_DIRECTIVE } from "../pinned/databases.ts";
 import { enablePinning, needsPinning } from "./pinning.ts";
 
 const POLL_INTERVAL_MS = 50;

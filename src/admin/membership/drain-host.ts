@@ -1,12 +1,12 @@
 // Implements `slotmesh drain HOST`: empties the shards that the remaining nodes cannot sustain, replaces the host's
 // masters and replicas, and removes its nodes. Each phase is planned from the cluster's state, so a second run
 // finishes an interrupted one.
+import { count } from "../../base/numbers.ts";
+import { printableLine } from "../../base/printable.ts";
 import { OperatorError } from "../../client/errors.ts";
-import { printableLine } from "../../resp/printable.ts";
-import { count } from "../text/numbers.ts";
-import type { OperatorUi } from "../operator-ui.ts";
 import { isAlive, type LiveCluster, namesOf } from "../live-cluster.ts";
 import { countSlots, type NodeLine } from "../node-view.ts";
+import type { OperatorUi } from "../operator-ui.ts";
 import { forgetNodes } from "../placement/forget.ts";
 import { Repair, type RepairOptions } from "../placement/repair.ts";
 import { withoutReplicaMigration } from "../placement/replica-migration.ts";

@@ -1,7 +1,7 @@
 // Finds out from INFO whether a node has pinned databases, and where each of them lives.
+import type { SlotRange } from "../../base/slot-bitmap.ts";
 import { ignoreErrorReply } from "../../client/errors.ts";
 import { readInfo, type Requester } from "../../client/info.ts";
-import type { SlotRange } from "../../cluster/bus/slot-bitmap.ts";
 import { PINNED_DATABASES_FIELD, PINNED_SLOTS, pinnedDatabaseOf } from "../../engine/pinned-slots.ts";
 import { type Info, keyCountsIn, numberIn } from "../../resp/info-fields.ts";
 import type { DatabaseLocation } from "./location.ts";

@@ -1,7 +1,7 @@
 // Refuses a plan that would give a pinned database to a node that cannot store it. The nodes refuse too, but only
 // after the earlier steps of the plan. A node that denies INFO is not checked.
+import { rangesOf } from "../../base/slot-bitmap.ts";
 import { ignoreLoading, OperatorError } from "../../client/errors.ts";
-import { rangesOf } from "../../cluster/bus/slot-bitmap.ts";
 import { isAlive, type LiveCluster, type LiveNode } from "../live-cluster.ts";
 import type { SlotMove } from "../reshard/slot-plan.ts";
 import type { SlotSurvey } from "../reshard/survey.ts";

@@ -1,5 +1,5 @@
 // Where a pinned database lives, as `status`, `doctor` and the dashboard's page show it.
-import { count } from "../text/numbers.ts";
+import { count } from "../../base/numbers.ts";
 
 /** Scripts depend on these key names. */
 export interface DatabaseLocation {

@@ -1,20 +1,20 @@
 // Repairs the placement of a running cluster: survey, plan, confirm, apply. Running it again finishes an
 // interrupted repair.
-import { count } from "../text/numbers.ts";
-import type { OperatorUi } from "../operator-ui.ts";
+import { count } from "../../base/numbers.ts";
 import { isAlive, type LiveCluster } from "../live-cluster.ts";
+import type { OperatorUi } from "../operator-ui.ts";
+import { requirePinningReplicas } from "../pinned/guards.ts";
 import type { SlotMove } from "../reshard/slot-plan.ts";
 import { requireNoOpenSlots, type SlotSurvey, surveyCluster } from "../reshard/survey.ts";
+import type { PlacementOptions } from "./inventory.ts";
 import { applySteps, type PlacedNode, type Step } from "./model.ts";
 import { findNewMasters, planPlacement } from "./planner.ts";
 import { checkReplicaMemory } from "./replica-memory.ts";
 import { withoutReplicaMigration } from "./replica-migration.ts";
-import type { PlacementOptions } from "./inventory.ts";
 import { withSparesFirst } from "./sequence.ts";
 import { type RunOptions, StepRunner } from "./step-runner.ts";
 import { readPlacement } from "./survey.ts";
 import { remainingProblems, stepText } from "./texts.ts";
-import { requirePinningReplicas } from "../pinned/guards.ts";
 
 export interface RepairOptions extends PlacementOptions, RunOptions {
   /** Accept a plan that makes a replica evict keys. Default: false. */

@@ -1,15 +1,15 @@
 // Carries out the steps of a placement plan. Every step leaves a working cluster, so a run may stop at any point.
+import { countOf } from "../../base/numbers.ts";
 import { errorReplyOf, OperatorError } from "../../client/errors.ts";
 import { retryWhile } from "../../io/time/polling.ts";
-import { countOf } from "../text/numbers.ts";
-import type { OperatorUi } from "../operator-ui.ts";
 import { promote } from "../failover.ts";
 import { isAlive, isLoadingError, type LiveCluster, namesOf } from "../live-cluster.ts";
 import type { NodeLine } from "../node-view.ts";
+import type { OperatorUi } from "../operator-ui.ts";
+import { requirePinningOf } from "../pinned/guards.ts";
 import { requireTypesOf } from "../type-support.ts";
 import { applySteps, type PlacedNode, type Step } from "./model.ts";
 import { untilInSync } from "./sync.ts";
-import { requirePinningOf } from "../pinned/guards.ts";
 
 /** Limits the network and memory load of simultaneous full syncs. */
 const MAX_PARALLEL_SYNCS = 8;

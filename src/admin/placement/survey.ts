@@ -1,8 +1,8 @@
 // Reads the failure domains of a running cluster.
+import { printableLine } from "../../base/printable.ts";
 import { ignoreNodeFailure } from "../../client/errors.ts";
 import { readInfo } from "../../client/info.ts";
 import { nodeFieldIn } from "../../client/replies.ts";
-import { printableLine } from "../../resp/printable.ts";
 import type { ReplyValue } from "../../resp/reply-reader.ts";
 import { isAlive, type LiveCluster, type LiveNode } from "../live-cluster.ts";
 import type { NodeLine } from "../node-view.ts";

@@ -1,5 +1,5 @@
 // Describes placement steps and violations to the operator.
-import { count, countOf } from "../text/numbers.ts";
+import { count, countOf } from "../../base/numbers.ts";
 import type { SlotSurvey } from "../reshard/survey.ts";
 import { type PlacedNode, shardsOf, type Step } from "./model.ts";
 import { domainNamesOf } from "./survey.ts";

@@ -1,12 +1,12 @@
 // Plans a recovery from a survey. The plan of an interrupted recovery has the steps that remain.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
+import { sum } from "../../base/numbers.ts";
+import { slotsIn } from "../../base/slot-bitmap.ts";
 import { OperatorError } from "../../client/errors.ts";
-import { slotsIn } from "../../cluster/bus/slot-bitmap.ts";
 import { MAX_RECOVERY_EPOCH } from "../../cluster/packet-validation.ts";
 import { namesOf } from "../live-cluster.ts";
 import { hasNoRole, isUnreachable, type NodeLine, unfilledSlotsOf } from "../node-view.ts";
 import { firstBy } from "../placement/model.ts";
-import { sum } from "../text/numbers.ts";
 import type { RecoverySurvey, Survivor } from "./survey.ts";
 
 /**

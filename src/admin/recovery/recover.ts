@@ -5,10 +5,10 @@
 //    a copy is claimed as unfilled: its shard does not serve it, and the hosts do not repair the placement.
 // 2. The survivors forget the lost nodes, and so ignore their packets from then on.
 // 3. The unfilled slots get their keys from the backup, and are then served.
+import { rangesOf, rangeWords, type SlotRange } from "../../base/slot-bitmap.ts";
 import { ignoreRefused, OperatorError } from "../../client/errors.ts";
 import { readClusterInfo } from "../../client/info.ts";
 import type { Target } from "../../client/resp-client.ts";
-import { rangesOf, rangeWords, type SlotRange } from "../../cluster/bus/slot-bitmap.ts";
 import { DiskError, pathAndReasonOf } from "../../io/disk.ts";
 import { pollUntil, retryWhile } from "../../io/time/polling.ts";
 import { isClusterOk } from "../../resp/info-fields.ts";

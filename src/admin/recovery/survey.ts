@@ -1,8 +1,8 @@
 // Finds the nodes that have survived a loss, and the slots in which they have keys.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
+import { slotsIn } from "../../base/slot-bitmap.ts";
 import { NodeReplyError, OperatorError, shortReasonOf } from "../../client/errors.ts";
 import { readClusterInfo } from "../../client/info.ts";
-import { slotsIn } from "../../cluster/bus/slot-bitmap.ts";
 import { infoFields, keyCountsIn, numberIn } from "../../resp/info-fields.ts";
 import type { LiveCluster } from "../live-cluster.ts";
 import { type NodeLine, type NodeView, viewOf } from "../node-view.ts";

@@ -1,9 +1,9 @@
 // Formats the plan and the result of a recovery.
-import { rangesOf } from "../../cluster/bus/slot-bitmap.ts";
-import { printableLine } from "../../resp/printable.ts";
+import { count, grouped, sum } from "../../base/numbers.ts";
+import { printableLine } from "../../base/printable.ts";
+import { rangesOf } from "../../base/slot-bitmap.ts";
 import { rangesText } from "../node-view.ts";
 import { databasesIn } from "../pinned/databases.ts";
-import { count, grouped, sum } from "../text/numbers.ts";
 import type { RecoveryPlan } from "./plan.ts";
 
 const FINISH_MIGRATION =

@@ -1,9 +1,9 @@
 // Reads a node's atomic slot migrations: the jobs of CLUSTER GETSLOTMIGRATIONS (slotmesh and Valkey 9), and the
 // tasks of CLUSTER MIGRATION STATUS (Redis 8.4).
+import { printableLine } from "../../base/printable.ts";
 import { ignoreErrorReply } from "../../client/errors.ts";
 import { readClusterInfo } from "../../client/info.ts";
 import { numberIn } from "../../resp/info-fields.ts";
-import { printableLine } from "../../resp/printable.ts";
 import { fieldsOf, type ReplyValue } from "../../resp/reply-reader.ts";
 import type { LiveNode } from "../live-cluster.ts";
 

@@ -1,17 +1,17 @@
 // Measures a cluster and plans a resharding operation with the planner that `--by` selects.
+import { count, grouped, sum } from "../../base/numbers.ts";
 import { OperatorError } from "../../client/errors.ts";
-import { count, grouped, sum } from "../text/numbers.ts";
-import type { OperatorUi } from "../operator-ui.ts";
 import type { LiveCluster } from "../live-cluster.ts";
+import type { OperatorUi } from "../operator-ui.ts";
 import { planByLoad } from "./load/plan.ts";
 import { isConclusive, MIN_REQUESTS_PER_MASTER } from "./load/sample.ts";
 import { LoadSampler } from "./load/sampler.ts";
-import { DEFAULT_WINDOW_MS, type Measure, type Options } from "./operation.ts";
-import type { Plan } from "./slot-moves.ts";
-import { applyMoves, type Master } from "./slot-plan.ts";
 import { Capacity } from "./memory/capacity.ts";
 import { fitMoves } from "./memory/fitting.ts";
+import { DEFAULT_WINDOW_MS, type Measure, type Options } from "./operation.ts";
 import { ONE_PER_SLOT, planMoves } from "./size/planner.ts";
+import type { Plan } from "./slot-moves.ts";
+import { applyMoves, type Master } from "./slot-plan.ts";
 import { measureBytes, measureKeys, type SlotSurvey } from "./survey.ts";
 
 /** The cluster received too few requests for a plan by load. */

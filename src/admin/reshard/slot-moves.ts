@@ -1,22 +1,23 @@
 // Executes a resharding plan, one batch of slots at a time, with the method that each pair of masters supports
 // (transfer/). The command can be interrupted at any time. An atomic batch finishes by itself, a key-by-key batch
 // is finished before the command ends, and the next run plans from the resulting state.
+import { count, countOf, duration } from "../../base/numbers.ts";
+import { rangesOf } from "../../base/slot-bitmap.ts";
 import { NodeReplyError, OperatorError } from "../../client/errors.ts";
 import { readOptionalInfo } from "../../client/info.ts";
-import { rangesOf } from "../../cluster/bus/slot-bitmap.ts";
 import { steadyMs, waitAtMost } from "../../io/clock.ts";
 import { MODULE_TYPES } from "../../rdb/module-types.ts";
 import { numberIn } from "../../resp/info-fields.ts";
 import { copyFunctions } from "../functions.ts";
+import { isAlive, type LiveCluster } from "../live-cluster.ts";
 import { rangesText } from "../node-view.ts";
 import { CLEANUP_TIMEOUT_MS, type OperatorUi, progressOf } from "../operator-ui.ts";
+import { checkPinnedMove } from "../pinned/guards.ts";
 import type { Capacity } from "./memory/capacity.ts";
 import { requireMoveAccess } from "./permissions.ts";
-import { isAlive, type LiveCluster } from "../live-cluster.ts";
 import { ONE_PER_SLOT } from "./size/planner.ts";
 import { applyMoves, splitIntoBatches, type Master, type SlotMove, sumOf } from "./slot-plan.ts";
 import type { SlotSurvey } from "./survey.ts";
-import { count, countOf, duration } from "../text/numbers.ts";
 import { moveText, planTable } from "./texts.ts";
 import { exportSlots, importSlots, IncompleteMigration, type OnProgress } from "./transfer/atomic.ts";
 import {
@@ -30,7 +31,6 @@ import {
 import { KeyByKeyMigration, MAX_GROUP, MAY_BE_OPEN } from "./transfer/key-by-key.ts";
 import { findObstacle, missingReplicas } from "./transfer/obstacles.ts";
 import { saveTarget } from "./transfer/target-save.ts";
-import { checkPinnedMove } from "../pinned/guards.ts";
 
 /** An atomic batch of this size takes a few seconds, which bounds the work that is repeated after a failure. */
 export const MAX_KEYS_PER_BATCH = 100_000;

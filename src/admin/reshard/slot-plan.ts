@@ -1,6 +1,6 @@
 // The types of a resharding plan, and the arithmetic that the planners share. A slot's load is the quantity
 // being balanced: 1 (to balance slot counts), its keys, its bytes or its requests.
-import { rangesOf, type SlotRange, slotsIn } from "../../cluster/bus/slot-bitmap.ts";
+import { rangesOf, type SlotRange, slotsIn } from "../../base/slot-bitmap.ts";
 
 export interface Master {
   readonly id: string;

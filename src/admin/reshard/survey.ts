@@ -1,13 +1,13 @@
 // Collects the input of a resharding plan from a running cluster: slot ownership, and the key count and size
 // of each slot.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
+import { slotsIn } from "../../base/slot-bitmap.ts";
 import { OperatorError } from "../../client/errors.ts";
-import { slotsIn } from "../../cluster/bus/slot-bitmap.ts";
-import { ALL_SLOTS, countSlots, type NodeLine, type NodeView } from "../node-view.ts";
 import { isAlive, type LiveCluster, namesOf } from "../live-cluster.ts";
+import { ALL_SLOTS, countSlots, type NodeLine, type NodeView } from "../node-view.ts";
 import type { OperatorUi } from "../operator-ui.ts";
-import { readSlotBytes } from "./memory/slot-bytes.ts";
 import { countKeys } from "../slot-stats.ts";
+import { readSlotBytes } from "./memory/slot-bytes.ts";
 import type { SlotMove } from "./slot-plan.ts";
 import { untilNoMigrations } from "./transfer/running.ts";
 

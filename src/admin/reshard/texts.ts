@@ -1,8 +1,8 @@
 // Formats the output of the resharding commands: the plan table and the moves.
-import { rangesOf, slotsIn } from "../../cluster/bus/slot-bitmap.ts";
+import { byNumber, count, grouped, percent, sizeText } from "../../base/numbers.ts";
+import { rangesOf, slotsIn } from "../../base/slot-bitmap.ts";
+import { columns } from "../../base/table.ts";
 import { rangesText } from "../node-view.ts";
-import { byNumber, count, grouped, percent, sizeText } from "../text/numbers.ts";
-import { columns } from "../text/table.ts";
 import { type Master, type SlotMove, slotsAfter, sumOf } from "./slot-plan.ts";
 
 export function moveText({ source, target, slots }: SlotMove, keys: Float64Array, nameOf: NameOf): string {

@@ -1,7 +1,7 @@
 // Keeps a change of the credentials that nodes present to each other from breaking replication or the bus.
 import { DEFAULT_USER } from "../../acl/users.ts";
+import { bytesOf } from "../../base/byte-text.ts";
 import { ignoreErrorReply, NodeReplyError, OperatorError } from "../../client/errors.ts";
-import { bytesOf } from "../../resp/byte-text.ts";
 import { fieldsOf } from "../../resp/reply-reader.ts";
 import type { Server, Settings } from "./node-settings.ts";
 import { type Credentials, isLoginFailure, openServer } from "./servers.ts";

@@ -1,10 +1,10 @@
 // What `slotmesh config set` knows about a directive. The servers decide whether a name and a value are valid,
 // because Redis and Valkey have directives that slotmesh lacks.
+import { escapeBytes } from "../../base/key-text.ts";
 import { OperatorError } from "../../client/errors.ts";
 import { Config, isSecretDirective } from "../../config/config.ts";
 import { findDirective } from "../../config/directives.ts";
 import { isPerNode } from "../../config/shared/entries.ts";
-import { escapeBytes } from "../text/key-text.ts";
 
 /** Resolves an alias. Throws an OperatorError unless the directive can have one value on all nodes. */
 export function sharedDirective(spelling: string): string {

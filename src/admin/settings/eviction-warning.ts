@@ -1,6 +1,6 @@
 // Warns if, after `slotmesh config set`, an eviction policy can reach a pinned database.
+import { printableLine } from "../../base/printable.ts";
 import { ignoreNodeFailure } from "../../client/errors.ts";
-import { printableLine } from "../../resp/printable.ts";
 import { PINNED_DIRECTIVE, pinnedKeysIn, readPinnedInfo } from "../pinned/databases.ts";
 import {
   type EvictionFacts,

@@ -1,7 +1,7 @@
 // Reads, validates, changes and saves the settings of one running server. Values are byte strings
-// (resp/byte-text.ts).
+// (base/byte-text.ts).
+import { bytesOf } from "../../base/byte-text.ts";
 import { ignoreReply } from "../../client/errors.ts";
-import { bytesOf } from "../../resp/byte-text.ts";
 import type { Part } from "../../resp/encode.ts";
 import { fieldsOf } from "../../resp/reply-reader.ts";
 import type { LiveNode } from "../live-cluster.ts";

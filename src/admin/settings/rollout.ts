@@ -1,7 +1,7 @@
 // The steps that `slotmesh config set` and `slotmesh acl apply` share. Both change every node of a cluster,
 // continue if a node fails, and name the failed nodes at the end.
+import { countOf } from "../../base/numbers.ts";
 import { OperatorError } from "../../client/errors.ts";
-import { countOf } from "../text/numbers.ts";
 import type { LiveCluster } from "../live-cluster.ts";
 import type { NodeLine } from "../node-view.ts";
 

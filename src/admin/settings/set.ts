@@ -1,11 +1,13 @@
 // Implements `slotmesh config set`: changes one setting on every node of a cluster, and saves it. Every node
 // validates the value before any node applies it, and every node applies it before any node saves it.
 import { DEFAULT_USER } from "../../acl/users.ts";
+import { count, countOf } from "../../base/numbers.ts";
 import { NodeReplyError, OperatorError } from "../../client/errors.ts";
 import type { Target } from "../../client/resp-client.ts";
 import { isShareable, passwordRuleOf, REQUIREPASS } from "../../config/shared/entries.ts";
-import { count, countOf } from "../text/numbers.ts";
 import type { OperatorUi } from "../operator-ui.ts";
+import { indexedPinnedIn, PINNED_DIRECTIVE, pinnedKeysIn, readPinnedInfo } from "../pinned/databases.ts";
+import { databaseText } from "../pinned/location.ts";
 import {
   ADMISSION_DIRECTIVE,
   credentialsFor,
@@ -29,8 +31,6 @@ import {
 import { describeChanges, type IfUnchanged, Rollout } from "./rollout.ts";
 import { openServers, type Servers } from "./servers.ts";
 import type { SharedChange } from "./shared.ts";
-import { indexedPinnedIn, PINNED_DIRECTIVE, pinnedKeysIn, readPinnedInfo } from "../pinned/databases.ts";
-import { databaseText } from "../pinned/location.ts";
 
 export interface SettingRequest {
   /** A byte string, like `value`. */

@@ -1,11 +1,11 @@
 // Stores a change of users or settings as cluster state (config/shared/), if a majority of the masters takes part.
+import { bytesOf } from "../../base/byte-text.ts";
 import type { Version } from "../../catalog/catalog.ts";
 import { ignoreErrorReply, ignoreNodeFailure, isErrorReply, isRefused } from "../../client/errors.ts";
 import { RESERVATION, type SharedEntry } from "../../config/shared/entries.ts";
 import { comparisonWords, writeWords } from "../../config/shared/messages.ts";
 import { nowMs } from "../../io/clock.ts";
 import { randomHex } from "../../io/random.ts";
-import { bytesOf } from "../../resp/byte-text.ts";
 import type { LiveNode } from "../live-cluster.ts";
 import type { NodeView } from "../node-view.ts";
 import { Rollout } from "./rollout.ts";

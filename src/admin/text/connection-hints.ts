@@ -1,7 +1,7 @@
 // Suggests the command-line flag that fixes a failed connection attempt.
+import { byteText, fromUnicode, isUnicode, toUnicode } from "../../base/byte-text.ts";
 import { OperatorError } from "../../client/errors.ts";
 import type { Target } from "../../client/resp-client.ts";
-import { byteText, fromUnicode, isUnicode, toUnicode } from "../../resp/byte-text.ts";
 
 /** Returns text to append to the error message, or an empty string. */
 export function connectionHint(message: string, target: Target): string {

@@ -1,6 +1,6 @@
 // Describes what a configuration can lose and how long its failover takes, for `init` and `doctor`.
+import { count } from "../../base/numbers.ts";
 import type { Name } from "../../config/directives.ts";
-import { count } from "./numbers.ts";
 
 /** Returns a directive's value on each node that has the directive. */
 export type ValuesOf = (name: Name) => readonly string[];

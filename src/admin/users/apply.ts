@@ -1,9 +1,9 @@
 // Implements `slotmesh acl apply`: gives every node of a cluster the users of an ACL file.
 import { DEFAULT_USER } from "../../acl/users.ts";
+import { count, countOf } from "../../base/numbers.ts";
 import { DEFAULT_RULES, USERS } from "../../config/shared/entries.ts";
 import { type LiveCluster, LiveNode } from "../live-cluster.ts";
 import type { OperatorUi } from "../operator-ui.ts";
-import { count, countOf } from "../text/numbers.ts";
 import { describeChanges, type IfUnchanged, membersOf, Rollout } from "../settings/rollout.ts";
 import { SharedChange } from "../settings/shared.ts";
 import { type Definitions, replacementRules } from "./definitions.ts";

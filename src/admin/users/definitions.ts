@@ -1,14 +1,14 @@
 // User definitions that can be sent to any kind of node. They come from an ACL file or from ACL LIST, and may
-// contain rules that only a newer Redis or Valkey knows. All text is a byte string (resp/byte-text.ts).
+// contain rules that only a newer Redis or Valkey knows. All text is a byte string (base/byte-text.ts).
 import { parseAclFile, parseUser, splitUserLine } from "../../acl/acl-file.ts";
 import { isModuleRule, isPeerOnlyRule } from "../../acl/peer-names.ts";
 import { RuleError } from "../../acl/rule-error.ts";
 import type { UserRules } from "../../acl/user-rules.ts";
+import { fromUnicode, toUnicode } from "../../base/byte-text.ts";
+import { printableLine } from "../../base/printable.ts";
 import { OperatorError } from "../../client/errors.ts";
 import { commandTable } from "../../commands/families.ts";
 import { aclEnvironment } from "../../config/users.ts";
-import { fromUnicode, toUnicode } from "../../resp/byte-text.ts";
-import { printableLine } from "../../resp/printable.ts";
 
 export interface Definition {
   readonly rules: UserRules;

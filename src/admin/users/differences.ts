@@ -3,7 +3,7 @@
 import type { Selector } from "../../acl/selector.ts";
 import type { UserRules } from "../../acl/user-rules.ts";
 import { DEFAULT_USER } from "../../acl/users.ts";
-import { count } from "../text/numbers.ts";
+import { count } from "../../base/numbers.ts";
 import {
   type Definition,
   type Definitions,

@@ -1,11 +1,11 @@
 // Predicts whether credentials are accepted, and which commands they may run.
 import type { UserRules } from "../../acl/user-rules.ts";
 import { DEFAULT_USER } from "../../acl/users.ts";
+import { bytesOf, fromUnicode } from "../../base/byte-text.ts";
+import type { Target } from "../../client/resp-client.ts";
 import { commandTable } from "../../commands/families.ts";
 import { allowsRow } from "../../commands/permissions.ts";
-import type { Target } from "../../client/resp-client.ts";
 import type { Config } from "../../config/config.ts";
-import { bytesOf, fromUnicode } from "../../resp/byte-text.ts";
 import { environment } from "./definitions.ts";
 
 /** Credentials as byte strings. */

@@ -1,10 +1,10 @@
 // Finds out how running nodes, and the operator's own connections, log in: by password or by certificate.
+import { byteTextOf } from "../../base/byte-text.ts";
 import { connectTo } from "../../client/address.ts";
 import { ignoreErrorReply } from "../../client/errors.ts";
 import { readInfo } from "../../client/info.ts";
 import type { Target } from "../../client/resp-client.ts";
 import { COMMON_NAME_FIELD } from "../../io/tls/common-name.ts";
-import { byteTextOf } from "../../resp/byte-text.ts";
 import { fieldsOf } from "../../resp/reply-reader.ts";
 import type { LiveNode } from "../live-cluster.ts";
 import { type Login, logsInByCertificate, peerLogin, withCertificate } from "./login.ts";

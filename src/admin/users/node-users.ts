@@ -1,7 +1,7 @@
 // Reads, changes and saves the users of one running node.
 import { DEFAULT_USER } from "../../acl/users.ts";
+import { bytesOf } from "../../base/byte-text.ts";
 import { errorReplyOf, ignoreErrorReply, OperatorError } from "../../client/errors.ts";
-import { bytesOf } from "../../resp/byte-text.ts";
 import type { ReplyValue } from "../../resp/reply-reader.ts";
 import type { LiveNode } from "../live-cluster.ts";
 import { rewriteConfiguration, trySave } from "../settings/node-settings.ts";

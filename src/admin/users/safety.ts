@@ -1,7 +1,7 @@
 // Checks, before any node changes, that new users lock out neither the operator nor the nodes themselves.
 import { DEFAULT_USER } from "../../acl/users.ts";
+import { fromUnicode } from "../../base/byte-text.ts";
 import { ignoreErrorReply, OperatorError } from "../../client/errors.ts";
-import { fromUnicode } from "../../resp/byte-text.ts";
 import { type Definitions, displayed } from "./definitions.ts";
 import {
   canRun,

@@ -1,8 +1,8 @@
 // Signs and sends one request of the S3 API, and converts failures to BucketErrors.
 import { AwsV4Signer } from "aws4fetch";
+import { printableLine } from "../../base/printable.ts";
 import { after, nowMs } from "../../io/clock.ts";
 import { codeOf, reasonOf } from "../../io/reason.ts";
-import { printableLine } from "../../resp/printable.ts";
 import { BucketError } from "../store.ts";
 import { CredentialCache, type CredentialProvider, fromEnvironment } from "./credentials.ts";
 import { rootUrlOf, type S3Location, variable } from "./location.ts";

@@ -1,18 +1,18 @@
 // Injects the faults that `slotmesh chaos` requests into the nodes of `slotmesh cluster`. This code runs in
 // the supervisor (the `slotmesh cluster` process, which starts one child process per node) and executes one
 // request at a time.
-import { readInfo } from "../../client/info.ts";
-import { NodeReplyError } from "../../client/errors.ts";
-import { pause, Sequence } from "../../io/clock.ts";
-import { remove } from "../../io/disk.ts";
-import { type CommandLink, withLink } from "../../client/command-link.ts";
 import { promote } from "../../admin/failover.ts";
 import { type NodeLine, viewOf } from "../../admin/node-view.ts";
-import { RestartPolicy } from "../../launch/restart-policy.ts";
+import { type CommandLink, withLink } from "../../client/command-link.ts";
+import { NodeReplyError } from "../../client/errors.ts";
+import { readInfo } from "../../client/info.ts";
+import { suggestion } from "../../config/nearest.ts";
+import { pause, Sequence } from "../../io/clock.ts";
+import { remove } from "../../io/disk.ts";
+import { RestartPolicy } from "../../local-cluster/restart-policy.ts";
 import { numberIn } from "../../resp/info-fields.ts";
 import { COMMANDS } from "../command-line/commands.ts";
 import { nodesNamed, portOf, type RunningNode } from "../running-node.ts";
-import { suggestion } from "../../config/nearest.ts";
 import { SIMULATE_DATA_LOSS } from "./data-loss.ts";
 import { NetworkFaults } from "./network-faults.ts";
 import { findUnmaintainedSnapshot } from "./persistence.ts";

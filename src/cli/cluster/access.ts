@@ -11,6 +11,7 @@ import {
   withCertificate,
   REPLICATION_COMMANDS,
 } from "../../admin/users/login.ts";
+import { fromUnicode } from "../../base/byte-text.ts";
 import { commandTable } from "../../commands/families.ts";
 import type { Config } from "../../config/config.ts";
 import { withShared } from "../../config/shared/stored.ts";
@@ -18,7 +19,6 @@ import { configure } from "../../config/start.ts";
 import { loadTlsContext } from "../../config/tls.ts";
 import { configuredUsers } from "../../config/users.ts";
 import { StartError } from "../../io/serving/start-error.ts";
-import { fromUnicode } from "../../resp/byte-text.ts";
 import type { Member } from "./formation.ts";
 
 const SUPERVISOR_COMMANDS = ["cluster", "info", "ping"];

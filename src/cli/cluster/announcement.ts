@@ -3,8 +3,8 @@
 import { DEFAULT_USER } from "../../acl/users.ts";
 import { type CliAccess, redisCliWith } from "../../admin/text/redis-cli.ts";
 import type { Login } from "../../admin/users/login.ts";
-import { toUnicode } from "../../resp/byte-text.ts";
-import { columns } from "../../admin/text/table.ts";
+import { toUnicode } from "../../base/byte-text.ts";
+import { columns } from "../../base/table.ts";
 import { inColour } from "../../io/terminal.ts";
 import { type RestAccess, environmentLines } from "../rest/endpoint.ts";
 import type { ClusterPlan } from "./cluster-plan.ts";

@@ -1,15 +1,15 @@
 // Defines how `slotmesh cluster` starts and checks its nodes in cluster mode, where masters divide the slots
 // among themselves and may have replicas. Implements the `Formation` interface (see formation.ts).
-import { rangeText } from "../../cluster/bus/slot-bitmap.ts";
-import { NOT_PROMOTED, untilTakenOver } from "../../launch/restart-policy.ts";
-import type { ClusterPlan } from "./cluster-plan.ts";
+import { isUnreachable, type NodeLine, type NodeView } from "../../admin/node-view.ts";
+import { rangeText } from "../../base/slot-bitmap.ts";
 import type { CommandLink } from "../../client/command-link.ts";
 import type { Target } from "../../client/resp-client.ts";
+import { join, untilHealthy } from "../../local-cluster/join.ts";
+import { makeNodeConfiguration, makeNodeDirectories } from "../../local-cluster/node-directories.ts";
+import { NOT_PROMOTED, untilTakenOver } from "../../local-cluster/restart-policy.ts";
+import type { ClusterPlan } from "./cluster-plan.ts";
 import type { Formation, Member, MemberFactory, Ready, ReadyNode } from "./formation.ts";
 import { withBusPorts } from "./ports.ts";
-import { join, untilHealthy } from "../../launch/join.ts";
-import { makeNodeConfiguration, makeNodeDirectories } from "../../launch/node-directories.ts";
-import { isUnreachable, type NodeLine, type NodeView } from "../../admin/node-view.ts";
 
 /** Time allowed for a failover, in addition to the time that failure detection takes. */
 const FAILOVER_TIMEOUT_MS = 5000;

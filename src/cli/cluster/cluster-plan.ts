@@ -1,11 +1,11 @@
 // Parses and validates the command line of `slotmesh cluster`: the command's own flags, and the directives
 // that every node is started with.
-import { impliedSourceAddress, reachableHost } from "../../launch/node-address.ts";
-import { PINNED_DIRECTIVE, wasPinned } from "../../launch/pinned-marker.ts";
 import { BUS_OFFSET } from "../../cluster/options.ts";
 import type { EngineBuild } from "../../engine/binary.ts";
 import { absolute } from "../../io/disk.ts";
 import { StartError } from "../../io/serving/start-error.ts";
+import { impliedSourceAddress, reachableHost } from "../../local-cluster/node-address.ts";
+import { PINNED_DIRECTIVE, wasPinned } from "../../local-cluster/pinned-marker.ts";
 import { OwnFlags } from "../command-line/own-flags.ts";
 import { readTokens, type TokenEntry } from "../rest/tokens.ts";
 import { flagsOf } from "./node-flags.ts";

@@ -1,7 +1,8 @@
 // Builds the command lines of a supervisor's processes, and the supervisor's connection settings.
-import { certificateDirectives, listenerDirectives, type LocalCertificates } from "../../launch/local-tls.ts";
 import type { CliAccess } from "../../admin/text/redis-cli.ts";
 import { credentialsOf, type Login } from "../../admin/users/login.ts";
+import { fromUnicode } from "../../base/byte-text.ts";
+import { quoteIfNeeded } from "../../base/words.ts";
 import { commandTable } from "../../commands/families.ts";
 import type { Config } from "../../config/config.ts";
 import type { Name } from "../../config/directives.ts";
@@ -15,8 +16,11 @@ import { updatePrivateFile } from "../../io/files/private-file.ts";
 import { escapePattern } from "../../io/glob.ts";
 import { StartError } from "../../io/serving/start-error.ts";
 import type { TlsContext } from "../../io/tls/context.ts";
-import { fromUnicode } from "../../resp/byte-text.ts";
-import { quoteIfNeeded } from "../../resp/words.ts";
+import {
+  certificateDirectives,
+  listenerDirectives,
+  type LocalCertificates,
+} from "../../local-cluster/local-tls.ts";
 import { requireReplicationAccess, supervisorLogin } from "./access.ts";
 import type { ClusterPlan } from "./cluster-plan.ts";
 import type { Member, ServerMember } from "./formation.ts";

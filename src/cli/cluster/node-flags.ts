@@ -1,10 +1,10 @@
 // Converts directives to flags for the processes of `slotmesh cluster`. A flag is a single ASCII argument that
 // contains a directive and its values, such as `--cluster-enabled yes`.
+import { fromUnicode } from "../../base/byte-text.ts";
+import { quoteIfNeeded } from "../../base/words.ts";
 import { type Config, isSecretDirective } from "../../config/config.ts";
 import { GROUPS, type Name } from "../../config/directives.ts";
 import { PATH_NAMES, sharedPathLines } from "../../config/flattened.ts";
-import { fromUnicode } from "../../resp/byte-text.ts";
-import { quoteIfNeeded } from "../../resp/words.ts";
 
 const TLS_NAMES = Object.keys(GROUPS.TLS) as Name[];
 

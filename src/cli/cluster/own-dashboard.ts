@@ -1,7 +1,7 @@
 // Starts the dashboard of `slotmesh cluster --dashboard`, with the supervisor's credentials and faults.
-import type { NodeAddress } from "../../monitor/source.ts";
 import type { Target } from "../../client/resp-client.ts";
-import { Dashboard } from "../../http/dashboard.ts";
+import { Dashboard } from "../../dashboard/dashboard.ts";
+import type { NodeAddress } from "../../dashboard/polling/source.ts";
 import { type Faults, RESTART_SAFELY } from "../chaos/faults.ts";
 import type { RunningNode } from "../running-node.ts";
 import type { ClusterPlan } from "./cluster-plan.ts";

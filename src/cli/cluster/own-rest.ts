@@ -1,7 +1,7 @@
 // Starts the HTTP API of `slotmesh cluster --rest`. A token without a user has the supervisor's credentials.
-import { masterName } from "../../launch/sentinel-files.ts";
 import type { RestBackend, ServerAccess } from "../../http/rest/options.ts";
 import { accessOf } from "../../http/rest/target-access.ts";
+import { masterName } from "../../local-cluster/sentinel-files.ts";
 import { RestService } from "../rest/service.ts";
 import type { RunningNode } from "../running-node.ts";
 import type { ClusterPlan } from "./cluster-plan.ts";

@@ -1,12 +1,12 @@
 // Writes the configuration for `--proxy-port`. The proxy has the users and the certificates of the nodes,
 // and reloads its files when they change.
 import { stringify } from "yaml";
+import { fromUnicode } from "../../base/byte-text.ts";
 import type { Address } from "../../client/address.ts";
 import type { LinkPool } from "../../client/link-pool.ts";
 import { absolute } from "../../io/disk.ts";
 import { updatePrivateFile } from "../../io/files/private-file.ts";
 import { CLUSTER_POOL_NAME, clusterPoolFields, type ProxySource } from "../../proxy/config/cluster-pool.ts";
-import { fromUnicode } from "../../resp/byte-text.ts";
 
 export const proxyFileIn = (dir: string): string => absolute("proxy.yml", dir);
 

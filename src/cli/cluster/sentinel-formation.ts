@@ -1,14 +1,13 @@
 // Defines how `slotmesh cluster --sentinels` starts and checks its nodes: masters and replicas with cluster
 // mode disabled, and sentinels that monitor them. Implements the `Formation` interface (see formation.ts).
-import { directoryOf, exists, makeDirectory, readByteText, replaceFile } from "../../io/disk.ts";
-import { NOT_PROMOTED, untilMayRestart } from "../../launch/restart-policy.ts";
-import { bytesOf } from "../../resp/byte-text.ts";
-import { StartError } from "../../io/serving/start-error.ts";
-import type { ClusterPlan } from "./cluster-plan.ts";
+import { type ReplicationGroup, reportedMasters, untilSentinelsReady } from "../../admin/sentinel-queries.ts";
+import { bytesOf } from "../../base/byte-text.ts";
 import type { CommandLink } from "../../client/command-link.ts";
 import type { Target } from "../../client/resp-client.ts";
-import type { Formation, Member, MemberFactory, Ready, ReadyNode } from "./formation.ts";
-import { makeNodeConfiguration, makeNodeDirectories } from "../../launch/node-directories.ts";
+import { directoryOf, exists, makeDirectory, readByteText, replaceFile } from "../../io/disk.ts";
+import { StartError } from "../../io/serving/start-error.ts";
+import { makeNodeConfiguration, makeNodeDirectories } from "../../local-cluster/node-directories.ts";
+import { NOT_PROMOTED, untilMayRestart } from "../../local-cluster/restart-policy.ts";
 import {
   majorityOf,
   masterName,
@@ -16,8 +15,9 @@ import {
   sentinelFile,
   setMaster,
   withServerLogins,
-} from "../../launch/sentinel-files.ts";
-import { type ReplicationGroup, reportedMasters, untilSentinelsReady } from "../../admin/sentinel-queries.ts";
+} from "../../local-cluster/sentinel-files.ts";
+import type { ClusterPlan } from "./cluster-plan.ts";
+import type { Formation, Member, MemberFactory, Ready, ReadyNode } from "./formation.ts";
 
 /** The sentinels' `down-after-milliseconds`. */
 const DOWN_AFTER_MS = 1000;

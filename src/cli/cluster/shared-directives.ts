@@ -1,5 +1,5 @@
 // Validates the directives that all nodes of `slotmesh cluster` or `slotmesh host` share.
-import { listenerDirectives } from "../../launch/local-tls.ts";
+import { printableLine } from "../../base/printable.ts";
 import { commandTable } from "../../commands/families.ts";
 import { argumentOf, readArguments } from "../../config/arguments.ts";
 import { BUCKET_NOT_SINGLE, type Config } from "../../config/config.ts";
@@ -10,7 +10,7 @@ import { configure } from "../../config/start.ts";
 import type { EngineBuild } from "../../engine/binary.ts";
 import { absolute, DiskError } from "../../io/disk.ts";
 import { StartError } from "../../io/serving/start-error.ts";
-import { printableLine } from "../../resp/printable.ts";
+import { listenerDirectives } from "../../local-cluster/local-tls.ts";
 import { flagsOf, nameOfFlag, sharedPathFlags, tlsFlags } from "./node-flags.ts";
 
 export interface TlsPlan {

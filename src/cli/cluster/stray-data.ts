@@ -1,8 +1,8 @@
 // Finds data files that an operator has put where `slotmesh host` or `slotmesh cluster` cannot use them.
+import { printableLine } from "../../base/printable.ts";
 import type { Config } from "../../config/config.ts";
 import { absolute, exists, listDirectory, problemOf } from "../../io/disk.ts";
-import { nodeDirectory } from "../../launch/node-directories.ts";
-import { printableLine } from "../../resp/printable.ts";
+import { nodeDirectory } from "../../local-cluster/node-directories.ts";
 
 const DATA_DIRECTIVES = ["dbfilename", "appendfilename", "appenddirname"] as const;
 

@@ -5,6 +5,10 @@
 // the failure. Only a node that crashes because of an internal error is restarted automatically, a limited
 // number of times. The supervisor also listens on a control socket, through which `slotmesh chaos` injects
 // faults.
+import { CommandLink, retryOn, withLink, withLinks } from "../../client/command-link.ts";
+import { causeOf, isErrorReply } from "../../client/errors.ts";
+import type { Target } from "../../client/resp-client.ts";
+import type { Dashboard } from "../../dashboard/dashboard.ts";
 import { startChild, type ExitStatus } from "../../io/children.ts";
 import { after, steadyMs } from "../../io/clock.ts";
 import {
@@ -30,33 +34,29 @@ import {
   setProcessTitle,
 } from "../../io/process.ts";
 import { reasonOf } from "../../io/reason.ts";
+import { StartError } from "../../io/serving/start-error.ts";
 import type { Listener } from "../../io/sockets.ts";
 import { retryWhile } from "../../io/time/polling.ts";
+import { TlsError } from "../../io/tls/errors.ts";
+import { provideCertificates } from "../../local-cluster/local-tls.ts";
+import { recordPinned } from "../../local-cluster/pinned-marker.ts";
+import { CRASH_EXIT_CODE } from "../../server/introspection/crash-report.ts";
+import { listenForControl } from "../chaos/control-socket.ts";
+import { Faults, type Supervised } from "../chaos/faults.ts";
+import { describeExit } from "../describe-exit.ts";
+import { provideEngine } from "../engine-build.ts";
+import type { RestService } from "../rest/service.ts";
+import type { RunningNode } from "../running-node.ts";
 import { type Announcement, jsonOf, tableOf } from "./announcement.ts";
 import { ClusterFormation } from "./cluster-formation.ts";
 import { planCluster, type ClusterPlan } from "./cluster-plan.ts";
-import { CommandLink, retryOn, withLink, withLinks } from "../../client/command-link.ts";
-import { causeOf, isErrorReply } from "../../client/errors.ts";
-import type { Target } from "../../client/resp-client.ts";
-import { listenForControl } from "../chaos/control-socket.ts";
-import { CRASH_EXIT_CODE } from "../../server/introspection/crash-report.ts";
-import { describeExit } from "../describe-exit.ts";
-import { provideEngine } from "../engine-build.ts";
-import { Faults, type Supervised } from "../chaos/faults.ts";
 import type { Formation, Ready } from "./formation.ts";
-import { requireDistinct, requireFreePorts } from "./ports.ts";
-import { RestartLimiter } from "./restarts.ts";
-import type { RunningNode } from "../running-node.ts";
-import { SentinelFormation } from "./sentinel-formation.ts";
-import { StartError } from "../../io/serving/start-error.ts";
-import { provideCertificates } from "../../launch/local-tls.ts";
-import { recordPinned } from "../../launch/pinned-marker.ts";
-import { TlsError } from "../../io/tls/errors.ts";
 import { Launcher } from "./launcher.ts";
 import { isSecretFlag } from "./node-flags.ts";
 import type { OwnProxy } from "./own-proxy.ts";
-import type { Dashboard } from "../../http/dashboard.ts";
-import type { RestService } from "../rest/service.ts";
+import { requireDistinct, requireFreePorts } from "./ports.ts";
+import { RestartLimiter } from "./restarts.ts";
+import { SentinelFormation } from "./sentinel-formation.ts";
 
 /** Base timeout for the nodes to respond, and then again for them to agree about the topology. */
 const READY_TIMEOUT_MS = 30_000;

@@ -1,12 +1,12 @@
 // Reads the flags and the profile that specify how to connect to a running cluster.
 import { LiveCluster, parseAddress } from "../../admin/live-cluster.ts";
+import { bytesOf, toUnicode } from "../../base/byte-text.ts";
 import type { Address } from "../../client/address.ts";
 import { NodeReplyError, OperatorError } from "../../client/errors.ts";
 import type { Target } from "../../client/resp-client.ts";
 import { environment, environmentBytes, printWarning } from "../../io/process.ts";
 import { TlsContext } from "../../io/tls/context.ts";
 import { TlsSettingError } from "../../io/tls/settings.ts";
-import { bytesOf, toUnicode } from "../../resp/byte-text.ts";
 import { chooseEntry } from "./entry-choice.ts";
 import type { Flags } from "./flags.ts";
 import { type Profile, profileOf, requireListed } from "./profile.ts";

@@ -1,8 +1,8 @@
 // Parses the flags of subcommands that take no directives. The other subcommands use redis-server's argument
 // syntax (config/arguments.ts).
 import { parseArgs } from "node:util";
+import { toUnicode } from "../../base/byte-text.ts";
 import { OperatorError } from "../../client/errors.ts";
-import { toUnicode } from "../../resp/byte-text.ts";
 import { suggestion } from "../../config/nearest.ts";
 import { type Command, type CommandName, commandEntries, COMMANDS } from "./commands.ts";
 

@@ -1,5 +1,5 @@
 // Generates the `--help` texts and docs/operators/command-line.md from the subcommand table.
-import { columns } from "../../admin/text/table.ts";
+import { columns } from "../../base/table.ts";
 import { DESCRIPTIONS } from "../../config/descriptions.ts";
 import { VERSION } from "../../config/version.ts";
 import {

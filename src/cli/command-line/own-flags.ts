@@ -1,8 +1,8 @@
 // Parses the command line of a subcommand that takes both flags of its own and directives for its nodes.
+import { toUnicode } from "../../base/byte-text.ts";
 import { DIRECTIVES, findDirective, OTHER_LINES } from "../../config/directives.ts";
 import { suggestion } from "../../config/nearest.ts";
 import { StartError } from "../../io/serving/start-error.ts";
-import { toUnicode } from "../../resp/byte-text.ts";
 import { COMMANDS, type Flag } from "./commands.ts";
 
 type FlagOf<Command extends "cluster" | "host" | "run"> = keyof (typeof COMMANDS)[Command]["flags"] & string;

@@ -1,13 +1,13 @@
 // Reads a connection profile: a file in the redis.conf syntax with the addresses of a cluster and its login flags.
 import { parseAddress } from "../../admin/live-cluster.ts";
+import { toUnicode } from "../../base/byte-text.ts";
+import { splitWords } from "../../base/words.ts";
 import { type Address, addressText } from "../../client/address.ts";
 import { OperatorError } from "../../client/errors.ts";
 import { fileLines, isComment } from "../../config/file-text.ts";
 import { absolute, directoryOf, isFile, pathAndReasonOf, readByteText, realPath } from "../../io/disk.ts";
 import { environment } from "../../io/process.ts";
-import { toUnicode } from "../../resp/byte-text.ts";
 import { decodeFile } from "../../resp/file-encoding.ts";
-import { splitWords } from "../../resp/words.ts";
 import type { Flags } from "./flags.ts";
 
 const TLS_PATHS = ["cacert", "cacertdir", "cert", "key"];

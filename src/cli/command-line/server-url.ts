@@ -1,8 +1,8 @@
 // Parses the URL of a server: `redis[s]://[[user]:password@]host[:port][/0][?query]`.
 import { parseAddress } from "../../admin/live-cluster.ts";
+import { toUnicode } from "../../base/byte-text.ts";
 import { OperatorError } from "../../client/errors.ts";
 import { printWarning } from "../../io/process.ts";
-import { toUnicode } from "../../resp/byte-text.ts";
 
 const DEFAULT_PORT = 6379;
 /** The credentials end at the last `@`, so a password needs no escapes except for `%`. */

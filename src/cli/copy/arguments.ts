@@ -1,8 +1,8 @@
 // Distinguishes servers from paths among the arguments of the copy commands, and explains a mix-up.
+import { fromUnicode, toUnicode } from "../../base/byte-text.ts";
 import { addressText } from "../../client/address.ts";
 import { isBucketUrl } from "../../copy/bucket-url.ts";
 import { exists } from "../../io/disk.ts";
-import { fromUnicode, toUnicode } from "../../resp/byte-text.ts";
 import { recordPathOf } from "../../server/base/opened-directory.ts";
 import { readEntry } from "../command-line/connection.ts";
 import type { Flags } from "../command-line/flags.ts";

@@ -1,7 +1,7 @@
 // Implements `slotmesh backup`.
+import { toUnicode } from "../../base/byte-text.ts";
 import { backUp } from "../../copy/backup/backup.ts";
 import { ValueDecoder } from "../../copy/source/values.ts";
-import { toUnicode } from "../../resp/byte-text.ts";
 import { readServer } from "../command-line/connection.ts";
 import { runCopyCommand } from "./command.ts";
 

@@ -1,16 +1,16 @@
 // What `slotmesh backup`, `restore`, `import` and `verify` share: flags, output, errors and the exit status.
+import { bytesOf } from "../../base/byte-text.ts";
 import { BucketError } from "../../bucket/store.ts";
 import { OperatorError } from "../../client/errors.ts";
 import { Selection } from "../../copy/selection.ts";
 import { every, type Timer } from "../../io/clock.ts";
 import { DiskError, pathAndReasonOf } from "../../io/disk.ts";
-import { exit, exitWhenFlushed, print, printError } from "../../io/process.ts";
 import { toolGarbageLimiter } from "../../io/memory/garbage.ts";
-import { bytesOf } from "../../resp/byte-text.ts";
+import { exit, exitWhenFlushed, print, printError } from "../../io/process.ts";
 import { INTERRUPTED } from "../command-line/commands.ts";
 import { Flags, usageError } from "../command-line/flags.ts";
-import { readConfirmation, TerminalUi } from "../terminal-ui.ts";
 import { provideEngine } from "../engine-build.ts";
+import { readConfirmation, TerminalUi } from "../terminal-ui.ts";
 import { type CopyCommand, isServer, mixUpOf, withProfileAddress } from "./arguments.ts";
 
 /** Pipelined requests outlive minor garbage collections, so their garbage would dominate the resident memory. */

@@ -1,6 +1,6 @@
 // The terminal side of `slotmesh import --follow` after the first copy: status lines, and Ctrl-C.
+import { count, sizeText } from "../../base/numbers.ts";
 import type { FollowStatus, LoopOptions } from "../../copy/follow/loop.ts";
-import { count, sizeText } from "../../admin/text/numbers.ts";
 import { monotonicMs } from "../../io/clock.ts";
 import { SAME_SIGNAL_MS } from "../../io/process.ts";
 import { terminalWidth } from "../../io/terminal.ts";

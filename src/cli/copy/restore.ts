@@ -1,6 +1,6 @@
 // Implements `slotmesh restore`.
+import { toUnicode } from "../../base/byte-text.ts";
 import { restore } from "../../copy/restore/restore.ts";
-import { toUnicode } from "../../resp/byte-text.ts";
 import { readServer } from "../command-line/connection.ts";
 import { usageError } from "../command-line/flags.ts";
 import { readSelection, runCopyCommand } from "./command.ts";

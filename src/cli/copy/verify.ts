@@ -1,10 +1,10 @@
 // Implements `slotmesh verify`.
+import { toUnicode } from "../../base/byte-text.ts";
 import { OperatorError } from "../../client/errors.ts";
 import { isBucketUrl } from "../../copy/bucket-url.ts";
 import type { Place } from "../../copy/verify/sides.ts";
 import { DEFAULT_LIMIT, MAX_LIMIT, verify } from "../../copy/verify/verify.ts";
 import { exists } from "../../io/disk.ts";
-import { toUnicode } from "../../resp/byte-text.ts";
 import { hasSourceLogin, readServer } from "../command-line/connection.ts";
 import type { Flags } from "../command-line/flags.ts";
 import { isInProfile, profileOf } from "../command-line/profile.ts";

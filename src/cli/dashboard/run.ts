@@ -1,9 +1,9 @@
 // Implements `slotmesh dashboard`: serves the dashboard for a running server, cluster or Sentinel set until Ctrl-C.
 import { parseAddress } from "../../admin/live-cluster.ts";
-import { type Credentials, discover } from "../../monitor/discovery.ts";
-import { Dashboard } from "../../http/dashboard.ts";
+import { textOrBytes, toUnicode } from "../../base/byte-text.ts";
+import { Dashboard } from "../../dashboard/dashboard.ts";
+import { type Credentials, discover } from "../../dashboard/polling/discovery.ts";
 import { environmentBytes, exit, onSignal, print } from "../../io/process.ts";
-import { textOrBytes, toUnicode } from "../../resp/byte-text.ts";
 import { readEntry, readServer } from "../command-line/connection.ts";
 import { Flags, usageError } from "../command-line/flags.ts";
 import { profileOf } from "../command-line/profile.ts";

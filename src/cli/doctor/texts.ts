@@ -1,8 +1,8 @@
 // Formats the report of `slotmesh doctor` for a terminal.
-import { count } from "../../admin/text/numbers.ts";
 import type { Finding, Report, Severity } from "../../admin/doctor/model.ts";
-import { inColour } from "../../io/terminal.ts";
 import { locationLines } from "../../admin/pinned/location.ts";
+import { count } from "../../base/numbers.ts";
+import { inColour } from "../../io/terminal.ts";
 
 const COLOURS = { serious: "red", warning: "yellow", note: "cyan" } as const;
 /** `--json` has all nodes. */

@@ -1,11 +1,11 @@
 // Refuses a configuration that would let anyone on the network use a host's nodes.
 import { requiresBusLogin } from "../../acl/bus-keys.ts";
+import { toUnicode } from "../../base/byte-text.ts";
+import { printableLine } from "../../base/printable.ts";
 import { commandTable } from "../../commands/families.ts";
 import type { Config } from "../../config/config.ts";
 import { configuredUsers } from "../../config/users.ts";
 import { StartError } from "../../io/serving/start-error.ts";
-import { toUnicode } from "../../resp/byte-text.ts";
-import { printableLine } from "../../resp/printable.ts";
 
 /** Throws a StartError unless both clients and the bus need authentication. */
 export function requireAuthentication(config: Config): void {

@@ -1,8 +1,9 @@
 // Parses and validates the command line of `slotmesh host`, and completes it from the machine's resources.
-import { count } from "../../admin/text/numbers.ts";
 import { initialReplicas } from "../../admin/host/formation.ts";
 import type { HostSettings } from "../../admin/host/host.ts";
+import { countNodes, MIN_SHARE_BYTES, type Resources, shareOf } from "../../admin/host/sizing.ts";
 import { parseAddress } from "../../admin/live-cluster.ts";
+import { count } from "../../base/numbers.ts";
 import { type Address, addressText } from "../../client/address.ts";
 import { OperatorError } from "../../client/errors.ts";
 import type { Config } from "../../config/config.ts";
@@ -10,7 +11,6 @@ import { parseMemory } from "../../config/kinds.ts";
 import type { EngineBuild } from "../../engine/binary.ts";
 import { absolute, listDirectory } from "../../io/disk.ts";
 import { StartError } from "../../io/serving/start-error.ts";
-import { countNodes, MIN_SHARE_BYTES, type Resources, shareOf } from "../../admin/host/sizing.ts";
 import { metricsPortsOf, requireDistinct, type RequiredPort, withBusPorts } from "../cluster/ports.ts";
 import { checkSharing, readDirectives, type TlsPlan } from "../cluster/shared-directives.ts";
 import { findStrayData } from "../cluster/stray-data.ts";

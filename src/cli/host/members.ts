@@ -1,8 +1,8 @@
 // Prepares the nodes of a host: their files, their command lines and the supervisor's credentials.
-import type { HostRecord } from "../../admin/host/host.ts";
 import { initialReplicas } from "../../admin/host/formation.ts";
+import type { HostRecord } from "../../admin/host/host.ts";
 import { STATE_DIRECTIVE } from "../../admin/host/shared-state.ts";
-import { nodeDirectory } from "../../launch/node-directories.ts";
+import { nodeDirectory } from "../../local-cluster/node-directories.ts";
 import { configOf, requireUnrestricted } from "../cluster/access.ts";
 import type { Member } from "../cluster/formation.ts";
 import { Launcher } from "../cluster/launcher.ts";

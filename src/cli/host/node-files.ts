@@ -6,11 +6,12 @@
 // CONFIG REWRITE copies every setting to the node's file, where it would hide later edits of the operator's file.
 // So a start removes the copies of the settings that have changed in common.conf. The node then decides
 // whether such an edit is newer than the cluster's value (config/shared/edits.ts).
-import { hasRoomForWarmUp, memoryDirectives } from "../../admin/host/sizing.ts";
 import type { StoppedNode } from "../../admin/host/safe-start.ts";
-import { OperatorError } from "../../client/errors.ts";
-import { makeNodeConfiguration, nodeDirectory } from "../../launch/node-directories.ts";
+import { hasRoomForWarmUp, memoryDirectives } from "../../admin/host/sizing.ts";
 import { parseView } from "../../admin/node-view.ts";
+import { bytesOf, fromUnicode } from "../../base/byte-text.ts";
+import { splitWords } from "../../base/words.ts";
+import { OperatorError } from "../../client/errors.ts";
 import type { Config } from "../../config/config.ts";
 import { hasAofAfterSnapshot } from "../../config/data-files.ts";
 import { findDirective } from "../../config/directives.ts";
@@ -31,8 +32,7 @@ import {
 import { updatePrivateFile, writePrivateFile } from "../../io/files/private-file.ts";
 import { readJournal } from "../../io/journal.ts";
 import { StartError } from "../../io/serving/start-error.ts";
-import { bytesOf, fromUnicode } from "../../resp/byte-text.ts";
-import { splitWords } from "../../resp/words.ts";
+import { makeNodeConfiguration, nodeDirectory } from "../../local-cluster/node-directories.ts";
 import { flagsOf } from "../cluster/node-flags.ts";
 import type { HostPlan } from "./host-plan.ts";
 

@@ -1,11 +1,11 @@
 // Reports whether a host is ready: in the log, to systemd, and over HTTP.
 import type { HostLog } from "../../admin/host/host.ts";
+import { printableLine } from "../../base/printable.ts";
 import { after, type Timer } from "../../io/clock.ts";
 import { canNotifySystemd, notifySystemd, serviceManager } from "../../io/service-manager.ts";
 import { ConnectionLimit } from "../../io/serving/connection-limit.ts";
 import { answerOneRequest, formatHttpResponse, type HttpRequest } from "../../io/serving/http-response.ts";
 import { listenOnAll } from "../../io/serving/listen.ts";
-import { printableLine } from "../../resp/printable.ts";
 
 /** A reason is logged only if it lasts this long, because most change several times a second during a start. */
 const LOG_DELAY_MS = 1000;

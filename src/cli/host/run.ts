@@ -1,5 +1,5 @@
 // The entry point of `slotmesh host`.
-import { count } from "../../admin/text/numbers.ts";
+import { count } from "../../base/numbers.ts";
 import { VERSION } from "../../config/version.ts";
 import { nowMs } from "../../io/clock.ts";
 import { absolute, attempt, makeDirectory } from "../../io/disk.ts";

@@ -1,11 +1,11 @@
 // The process of `slotmesh host`. It keeps the nodes and the proxy running, and leaves the cluster's topology to
 // the agent (admin/host/). On SIGTERM or SIGINT, it fails its masters over and then stops the nodes.
 import { HostAgent } from "../../admin/host/agent.ts";
-import { failOverAll } from "../../admin/host/planned-failover.ts";
 import { addressesOf, type HostSettings } from "../../admin/host/host.ts";
+import { failOverAll } from "../../admin/host/planned-failover.ts";
 import { prepareStart } from "../../admin/host/safe-start.ts";
 import { SharedState } from "../../admin/host/shared-state.ts";
-import { count } from "../../admin/text/numbers.ts";
+import { count } from "../../base/numbers.ts";
 import { type Address, addressText } from "../../client/address.ts";
 import { LinkPool } from "../../client/link-pool.ts";
 import type { Target } from "../../client/resp-client.ts";
@@ -13,17 +13,17 @@ import { after, monotonicMs } from "../../io/clock.ts";
 import { SAME_SIGNAL_MS } from "../../io/process.ts";
 import { reasonOf } from "../../io/reason.ts";
 import type { Log } from "../../io/serving/log.ts";
+import { configOf } from "../cluster/access.ts";
 import type { Member } from "../cluster/formation.ts";
 import type { Launcher } from "../cluster/launcher.ts";
+import { ProxyProcess } from "../cluster/proxy-process.ts";
 import { describeExit } from "../describe-exit.ts";
+import { SupervisedProcess } from "../supervised-process.ts";
 import type { HostPlan } from "./host-plan.ts";
 import { fetchSettings } from "./incoming-settings.ts";
-import { SupervisedProcess } from "../supervised-process.ts";
-import { configOf } from "../cluster/access.ts";
 import { prepareMembers } from "./members.ts";
 import { readStoppedNode } from "./node-files.ts";
 import { type OwnAddress, resolvePeer } from "./own-address.ts";
-import { ProxyProcess } from "../cluster/proxy-process.ts";
 import { Readiness } from "./readiness.ts";
 import { RecordFile } from "./record-file.ts";
 

@@ -1,11 +1,11 @@
 // Finds the nodes that `slotmesh hotkeys` queries.
-import type { NodeFailure } from "../../monitor/keys/model.ts";
-import type { NamedNode } from "../../monitor/keys/node-queries.ts";
 import { ignoreStandalone, LiveCluster, namesOf } from "../../admin/live-cluster.ts";
-import type { Target } from "../../client/resp-client.ts";
-import { reasonOf } from "../../io/reason.ts";
 import { pinnedKeysIn, readPinnedInfo } from "../../admin/pinned/databases.ts";
 import { ignoreNodeFailure } from "../../client/errors.ts";
+import type { Target } from "../../client/resp-client.ts";
+import type { NodeFailure } from "../../dashboard/keys/model.ts";
+import type { NamedNode } from "../../dashboard/keys/node-queries.ts";
+import { reasonOf } from "../../io/reason.ts";
 
 const REPLY_TIMEOUT_MS = 3000;
 

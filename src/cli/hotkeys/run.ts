@@ -1,9 +1,9 @@
 // Implements `slotmesh hotkeys`: tracks hot keys on all nodes and prints one merged list.
-import { count } from "../../admin/text/numbers.ts";
-import { hottest, readHotKeys, trackHotKeys, type TrackOptions } from "../../monitor/keys/hot-keys.ts";
-import type { HotKeyResults, RankedField } from "../../monitor/keys/model.ts";
-import type { NamedNode } from "../../monitor/keys/node-queries.ts";
+import { count } from "../../base/numbers.ts";
 import { MAX_HOT_KEYS, MAX_TRACKING_SECONDS } from "../../commands/hot-keys.ts";
+import { hottest, readHotKeys, trackHotKeys, type TrackOptions } from "../../dashboard/keys/hot-keys.ts";
+import type { HotKeyResults, RankedField } from "../../dashboard/keys/model.ts";
+import type { NamedNode } from "../../dashboard/keys/node-queries.ts";
 import { exit, exitAtEnd, onSignal, print, printError } from "../../io/process.ts";
 import { onOutputClosed } from "../../io/terminal.ts";
 import { INTERRUPTED } from "../command-line/commands.ts";

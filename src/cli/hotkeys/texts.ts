@@ -1,10 +1,10 @@
 // Formats the result of `slotmesh hotkeys`.
-import { grouped } from "../../admin/text/numbers.ts";
-import { unescapeBytes } from "../../admin/text/key-text.ts";
-import type { HotKey, Merged } from "../../monitor/keys/model.ts";
-import { columns } from "../../admin/text/table.ts";
+import { bytesOf } from "../../base/byte-text.ts";
+import { unescapeBytes } from "../../base/key-text.ts";
+import { grouped } from "../../base/numbers.ts";
+import { columns } from "../../base/table.ts";
 import { slotOf } from "../../client/slots.ts";
-import { bytesOf } from "../../resp/byte-text.ts";
+import type { HotKey, Merged } from "../../dashboard/keys/model.ts";
 import type { QueriedNodes } from "./nodes.ts";
 
 const MAX_COLUMN_WIDTH = 60;

@@ -1,8 +1,8 @@
 // The users of `slotmesh init --app`. Each is confined to one pinned database. users.acl is their only record.
+import { printableLine } from "../../base/printable.ts";
 import { OperatorError } from "../../client/errors.ts";
 import { commandTable } from "../../commands/families.ts";
 import { configuredUsers } from "../../config/users.ts";
-import { printableLine } from "../../resp/printable.ts";
 import { type Flags, usageError } from "../command-line/flags.ts";
 import type { InitDirectory } from "./directory.ts";
 import { listOf } from "./plan.ts";

@@ -1,8 +1,8 @@
 // Writes what leaves the directory of `slotmesh init`: the hosts' folders, the Kubernetes Secret and the profile.
 import { Buffer } from "node:buffer";
+import { splitWords } from "../../base/words.ts";
 import { type Address, addressText } from "../../client/address.ts";
 import { fileLines } from "../../config/file-text.ts";
-import { splitWords } from "../../resp/words.ts";
 import { certify, type Renewal } from "./certificates.ts";
 import type { InitDirectory } from "./directory.ts";
 import { folderOf, type InitHost, type InitPlan } from "./plan.ts";

@@ -1,8 +1,8 @@
 // Combines the flags of `slotmesh init` with those of earlier runs, which the directory keeps one per line.
+import { toUnicode } from "../../base/byte-text.ts";
+import { printableLine } from "../../base/printable.ts";
 import { type Address, addressText } from "../../client/address.ts";
 import { isIpAddress } from "../../cluster/ip-address.ts";
-import { toUnicode } from "../../resp/byte-text.ts";
-import { printableLine } from "../../resp/printable.ts";
 import { type Flags, usageError } from "../command-line/flags.ts";
 
 /** Leaves room for a second node, and for the bus ports 10000 above. */

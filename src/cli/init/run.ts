@@ -1,12 +1,12 @@
 // Implements `slotmesh init`: writes the files of a cluster with TLS and users, or brings them up to date.
 import { canAnnounce } from "../../admin/host/addresses.ts";
+import { toUnicode } from "../../base/byte-text.ts";
 import { addressText } from "../../client/address.ts";
 import { OperatorError } from "../../client/errors.ts";
 import { isIpAddress } from "../../cluster/ip-address.ts";
 import { exists } from "../../io/disk.ts";
 import { resolveHost } from "../../io/dns.ts";
 import { print, printWarning } from "../../io/process.ts";
-import { toUnicode } from "../../resp/byte-text.ts";
 import { Flags, usageError } from "../command-line/flags.ts";
 import { addApplications, readApplications } from "./applications.ts";
 import { CA_DAYS, createCa } from "./certificates.ts";

@@ -1,6 +1,7 @@
 // The passwords, the users and the configuration that all hosts share. The operator edits them after the first run.
 import { guaranteeLines } from "../../admin/text/guarantees.ts";
 import { configuredPeerLogin, isAccepted } from "../../admin/users/login.ts";
+import { fromUnicode } from "../../base/byte-text.ts";
 import { OperatorError } from "../../client/errors.ts";
 import { commandTable } from "../../commands/families.ts";
 import type { Config } from "../../config/config.ts";
@@ -9,7 +10,6 @@ import { configuredUsers } from "../../config/users.ts";
 import { escapePattern } from "../../io/glob.ts";
 import { digest } from "../../io/hash.ts";
 import { randomHex } from "../../io/random.ts";
-import { fromUnicode } from "../../resp/byte-text.ts";
 import type { InitDirectory } from "./directory.ts";
 
 const SECRET_BYTES = 32;

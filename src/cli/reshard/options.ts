@@ -1,14 +1,14 @@
 // Parses the command lines of `slotmesh rebalance`, `add-node`, `drain` and `failover`.
-import { OperatorError } from "../../client/errors.ts";
-import { toUnicode } from "../../resp/byte-text.ts";
-import type { Target } from "../../client/resp-client.ts";
-import { Flags, usageError } from "../command-line/flags.ts";
 import { MEASURES, type Options } from "../../admin/reshard/operation.ts";
+import { toUnicode } from "../../base/byte-text.ts";
+import { OperatorError } from "../../client/errors.ts";
+import type { Target } from "../../client/resp-client.ts";
+import { PINNED_SLOTS, pinnedSlotOf } from "../../engine/pinned-slots.ts";
 import type { Operation } from "../command-line/commands.ts";
 import { readEntries } from "../command-line/connection.ts";
+import { Flags, usageError } from "../command-line/flags.ts";
 import { profileOf } from "../command-line/profile.ts";
 import { type Confirmation, readConfirmation } from "../terminal-ui.ts";
-import { PINNED_SLOTS, pinnedSlotOf } from "../../engine/pinned-slots.ts";
 
 const MIN_WINDOW_SECONDS = 0.1;
 const MAX_WINDOW_SECONDS = 3600;

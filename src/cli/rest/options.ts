@@ -1,5 +1,6 @@
 // Parses and validates the command line of `slotmesh rest`.
 import { parseAddress } from "../../admin/live-cluster.ts";
+import { textOrBytes, toUnicode } from "../../base/byte-text.ts";
 import { OperatorError } from "../../client/errors.ts";
 import { parseMemory } from "../../config/kinds.ts";
 import type { RestBackend, RestServerOptions } from "../../http/rest/options.ts";
@@ -7,7 +8,6 @@ import { accessOf } from "../../http/rest/target-access.ts";
 import { environmentBytes } from "../../io/process.ts";
 import { TlsContext } from "../../io/tls/context.ts";
 import { TlsSettingError } from "../../io/tls/settings.ts";
-import { textOrBytes, toUnicode } from "../../resp/byte-text.ts";
 import { readEntries, readServer } from "../command-line/connection.ts";
 import { type Flags, usageError } from "../command-line/flags.ts";
 import { profileOf, requireListed } from "../command-line/profile.ts";

@@ -1,7 +1,7 @@
 // Implements `slotmesh rest`: serves Upstash's HTTP API in front of running servers until Ctrl-C. Standard output
 // has only the clients' settings, so that it can be redirected to an `.env` file.
 import { connectionHint, describeMargin } from "../../admin/text/connection-hints.ts";
-import { count } from "../../admin/text/numbers.ts";
+import { count } from "../../base/numbers.ts";
 import type { LogLevel } from "../../cluster/events.ts";
 import type { RestBackend, RestServerOptions } from "../../http/rest/options.ts";
 import { every, nowMs, Sequence } from "../../io/clock.ts";

@@ -1,12 +1,12 @@
 // Reads the tokens of the HTTP API from a token file or from the environment. No error quotes its input, because
 // any word may be a secret.
+import { toUnicode } from "../../base/byte-text.ts";
+import { describeInvisible, describeLookalike } from "../../base/lookalikes.ts";
+import { splitWords } from "../../base/words.ts";
 import { fileLines } from "../../config/file-text.ts";
 import { readByteText } from "../../io/disk.ts";
 import { environment, hasEnvironment } from "../../io/process.ts";
 import { StartError } from "../../io/serving/start-error.ts";
-import { toUnicode } from "../../resp/byte-text.ts";
-import { describeInvisible, describeLookalike } from "../../resp/lookalikes.ts";
-import { splitWords } from "../../resp/words.ts";
 
 const TOKEN_VARIABLE = "SLOTMESH_REST_TOKEN";
 const MIN_TOKEN_LENGTH = 16;

@@ -1,13 +1,13 @@
 // Parses and validates the command line of `slotmesh run`.
 import { defaultLogin, isAccepted } from "../../admin/users/login.ts";
+import { toUnicode } from "../../base/byte-text.ts";
+import { quote } from "../../base/words.ts";
 import { commandTable } from "../../commands/families.ts";
 import { argumentOf, readArguments } from "../../config/arguments.ts";
 import type { Config } from "../../config/config.ts";
 import { configure } from "../../config/start.ts";
 import { configuredUsers } from "../../config/users.ts";
-import { PINNED_DIRECTIVE } from "../../launch/pinned-marker.ts";
-import { toUnicode } from "../../resp/byte-text.ts";
-import { quote } from "../../resp/words.ts";
+import { PINNED_DIRECTIVE } from "../../local-cluster/pinned-marker.ts";
 import { sharedPathFlags } from "../cluster/node-flags.ts";
 import { readDirectives } from "../cluster/shared-directives.ts";
 import { OwnFlags } from "../command-line/own-flags.ts";

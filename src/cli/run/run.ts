@@ -1,4 +1,5 @@
 // `slotmesh run`: starts a server or a cluster in this process, runs a command that uses it, and stops it.
+import { bytesOf } from "../../base/byte-text.ts";
 import { type EmbeddedCluster, type EmbeddedServer, startCluster, startServer } from "../../embed/index.ts";
 import { makeWorkDirectory } from "../../embed/nodes/node-start.ts";
 import { shellCodeOf } from "../../io/children.ts";
@@ -8,7 +9,6 @@ import { canSetProcessTitle, exitWhenFlushed, printError, setProcessTitle } from
 import { reasonOf } from "../../io/reason.ts";
 import { formatAddress } from "../../io/serving/addresses.ts";
 import { StartError } from "../../io/serving/start-error.ts";
-import { bytesOf } from "../../resp/byte-text.ts";
 import { provideEngine } from "../engine-build.ts";
 import { planRun, type RunPlan } from "./plan.ts";
 

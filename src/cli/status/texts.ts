@@ -1,13 +1,13 @@
 // Formats the output of `slotmesh status`: a table, or one line of JSON with `--json`.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
+import { namesOf } from "../../admin/live-cluster.ts";
+import { countSlots, type NodeLine, rangesText } from "../../admin/node-view.ts";
+import { locationLines } from "../../admin/pinned/location.ts";
+import type { ClusterStatus, NodeStats } from "../../admin/status.ts";
+import { count, countOf, grouped, sizeText } from "../../base/numbers.ts";
+import { columns } from "../../base/table.ts";
 import { inColour } from "../../io/terminal.ts";
 import { ROLE_COLOURS } from "../cluster/announcement.ts";
-import { countSlots, type NodeLine, rangesText } from "../../admin/node-view.ts";
-import { namesOf } from "../../admin/live-cluster.ts";
-import { columns } from "../../admin/text/table.ts";
-import { count, countOf, grouped, sizeText } from "../../admin/text/numbers.ts";
-import type { ClusterStatus, NodeStats } from "../../admin/status.ts";
-import { locationLines } from "../../admin/pinned/location.ts";
 
 const MEGABYTE = 2 ** 20;
 const HEAD = [

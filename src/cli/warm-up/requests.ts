@@ -1,7 +1,7 @@
 // The requests of the warm-up: a sample of what applications send. Optimized code is discarded when it meets a new
 // kind of value, so the sample has hits and misses, short and long values, and small and large numbers.
+import { bytesOf } from "../../base/byte-text.ts";
 import { digest } from "../../io/hash.ts";
-import { bytesOf } from "../../resp/byte-text.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import { SCRIPTS } from "./scripts.ts";
 

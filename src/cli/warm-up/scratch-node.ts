@@ -1,9 +1,9 @@
 // A second node in the process, on which the warm-up runs its requests. It shares only compiled code with the real
 // node. It is never started, so it has no port, file, cron or peer.
+import { joinBytes } from "../../base/copies.ts";
 import type { Config } from "../../config/config.ts";
 import { configure } from "../../config/start.ts";
 import { type Connection, unconnected } from "../../io/sockets.ts";
-import { joinBytes } from "../../resp/copies.ts";
 import { Node } from "../../server/node.ts";
 import { flagsOf } from "../cluster/node-flags.ts";
 import { encodeSample, type Sample, VARIANTS } from "./requests.ts";

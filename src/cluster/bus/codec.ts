@@ -4,6 +4,9 @@
 // Each message is sent as one frame (see frames.ts). A frame starts with the 4 bytes "RCmb" and its total
 // length. A frame of a known type must have exactly the length that its contents require, or the link is
 // closed. A frame of an unknown type is decoded as `unknown`, for compatibility with newer nodes.
+import { BITMAP_BYTES } from "../../base/slot-bitmap.ts";
+import { decodeExtensions, encodeExtensions } from "./extensions.ts";
+import { readCount, readId, readText, writeCount, writeText } from "./fields.ts";
 import {
   FAIL,
   GOSSIP,
@@ -20,10 +23,7 @@ import {
   UPDATE,
   VERSION,
 } from "./layout.ts";
-import { decodeExtensions, encodeExtensions } from "./extensions.ts";
-import { readCount, readId, readText, writeCount, writeText } from "./fields.ts";
 import { type Body, type BodyType, type BusMessage, type GossipEntry, type Header } from "./message.ts";
-import { BITMAP_BYTES } from "./slot-bitmap.ts";
 
 // --- Encoding ---
 

@@ -1,7 +1,7 @@
 // Encodes and decodes the extensions that follow a heartbeat's gossip section in Redis's format:
 //
 //   | total length u32 | type u16 | unused u16 | payload, padded with NUL to a multiple of 8 bytes |
-import { bytesOf } from "../../resp/byte-text.ts";
+import { bytesOf } from "../../base/byte-text.ts";
 import { isIpv4, isIpv6 } from "../ip-address.ts";
 import { readCount, readId, readText, writeCount, writeText } from "./fields.ts";
 import { EXTENSION, EXTENSION_TYPES, FORGOTTEN, HOSTNAME_MAX, ID_BYTES } from "./layout.ts";

@@ -1,5 +1,5 @@
 // Reads and writes the fields of Redis's cluster bus format: 64-bit integers, node ids and text.
-import { byteText } from "../../resp/byte-text.ts";
+import { byteText } from "../../base/byte-text.ts";
 import { ID_BYTES } from "./layout.ts";
 import type { NodeId } from "./message.ts";
 

@@ -1,7 +1,7 @@
 // Byte offsets, sizes and type codes of Redis 7 cluster bus packets. Redis fixes the header offsets with
 // static_assert in cluster.h.
+import { BITMAP_BYTES } from "../../base/slot-bitmap.ts";
 import type { BodyType } from "./message.ts";
-import { BITMAP_BYTES } from "./slot-bitmap.ts";
 
 export const SIGNATURE = 0x52436d62; // "RCmb"
 export const VERSION = 1;

@@ -4,6 +4,7 @@
 //
 // A "heartbeat" is a PING, PONG or MEET message. Its "gossip" section describes some of the other nodes that
 // the sender knows.
+import type { SlotBitmap } from "../../base/slot-bitmap.ts";
 import type { Interest, SubscriptionKey } from "./interest.ts";
 
 /** 40 lower-case hex digits. */
@@ -14,9 +15,6 @@ export type NodeId = string;
  * assigned by the state machine. A link that a peer opened has a negative id, assigned by bus.ts.
  */
 export type LinkId = number;
-
-/** A bit set over all slots: slot n is bit n & 7 of byte n >> 3; 2048 bytes. */
-export type SlotBitmap = Uint8Array;
 
 // Node flags, with the values used on the wire.
 export const FLAG_MASTER = 1;

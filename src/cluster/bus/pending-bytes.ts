@@ -1,6 +1,6 @@
 // Receive buffer for a cluster bus connection. Most chunks contain whole messages and are parsed in place.
 // Only an incomplete last message is copied, to wait for its remaining bytes.
-import { plainBytes } from "../../resp/copies.ts";
+import { plainBytes } from "../../base/copies.ts";
 
 const NOTHING = new Uint8Array(0);
 

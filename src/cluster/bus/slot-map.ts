@@ -1,7 +1,13 @@
 // Bitmap-backed Set and Map for slot numbers. The last phase of an atomic slot migration changes thousands of
 // slots while clients wait, and the built-in Set and Map are several times slower per slot.
-import type { SlotBitmap } from "./message.ts";
-import { addSlot, emptyBitmap, forEachSlot, hasSlot, removeSlot } from "./slot-bitmap.ts";
+import {
+  addSlot,
+  emptyBitmap,
+  forEachSlot,
+  hasSlot,
+  removeSlot,
+  type SlotBitmap,
+} from "../../base/slot-bitmap.ts";
 
 export class SlotSet {
   /** The underlying bitmap. Callers must not modify it. */

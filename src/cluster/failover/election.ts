@@ -1,24 +1,24 @@
 // The candidate's side of a failover election. A replica of a failed master waits for its turn
 // (election-delay.ts), requests votes under a new epoch from the masters that own slots (voting.ts), and wins
 // with a majority. It then claims its master's slots. If two nodes claim a slot, the greater configEpoch wins.
-import { hasNextEpoch } from "../packet-validation.ts";
-import { broadcastPong } from "../gossip/heartbeats.ts";
-import { endManual, hasAllData, mayElectManually } from "./manual-failover.ts";
+import { forEachSlot } from "../../base/slot-bitmap.ts";
+import { PINNED_SLOTS } from "../../engine/pinned-slots.ts";
 import type { Header, NodeId } from "../bus/message.ts";
 import { ASK_EVERY_MS, formatInSyncList, sendToPeer } from "./write-acks/messages.ts";
-import { findQuorums, missingWritesReason, withdraw } from "./write-acks/eligibility.ts";
+import { broadcastPong } from "../gossip/heartbeats.ts";
+import { endHandover } from "../handover.ts";
 import { hasFailed, isReplica, type ClusterNode } from "../node.ts";
 import { electionMs } from "../options.ts";
+import { hasNextEpoch } from "../packet-validation.ts";
 import { becomeMaster } from "../roles.ts";
-import { forEachSlot } from "../bus/slot-bitmap.ts";
 import { settleAfterPromotion } from "../stale-keys.ts";
 import { type ClusterState, isRedisServer } from "../state.ts";
 import type { StepContext } from "../step-context.ts";
-import { isVoter, votesNeeded, votersOf, canStillWin, backoffMs, distinctEpoch } from "./majority.ts";
-import { hasRecentData } from "./validity.ts";
 import { electionDelayMs, mastersAhead, retryDelayMs } from "./election-delay.ts";
-import { PINNED_SLOTS } from "../../engine/pinned-slots.ts";
-import { endHandover } from "../handover.ts";
+import { isVoter, votesNeeded, votersOf, canStillWin, backoffMs, distinctEpoch } from "./majority.ts";
+import { endManual, hasAllData, mayElectManually } from "./manual-failover.ts";
+import { hasRecentData } from "./validity.ts";
+import { findQuorums, missingWritesReason, withdraw } from "./write-acks/eligibility.ts";
 
 /**
  * Advances this replica's election. Called after every event, because any event may allow the election to

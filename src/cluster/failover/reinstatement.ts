@@ -12,15 +12,15 @@
 // The master asks nothing while a replica that flags it has more data, so that the replica can be elected.
 // redis-server and older releases report no flag, so their heartbeats count as confirmations.
 import type { GossipEntry } from "../bus/message.ts";
+import { sendToPeer } from "./write-acks/messages.ts";
 import { clearFailure, quorum } from "../failure.ts";
 import { ping } from "../gossip/heartbeats.ts";
 import { type ClusterNode, hasFailed, isSuspectedOrFailed } from "../node.ts";
 import { electionMs } from "../options.ts";
 import type { Reinstatement } from "../state/failover.ts";
 import type { StepContext } from "../step-context.ts";
-import { abortElections } from "./manual-failover.ts";
 import { isVoter } from "./majority.ts";
-import { sendToPeer } from "./write-acks/messages.ts";
+import { abortElections } from "./manual-failover.ts";
 
 /** Minimum interval between two requests to the same peer. */
 const RETRY_MS = 100;

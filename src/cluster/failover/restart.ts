@@ -9,6 +9,7 @@
 // The wait for a reply ends after the node timeout, so that the only survivor of a shard can serve and be backed up.
 // With cluster-write-acks, write-acks/recovery.ts applies instead.
 import type { NodeId } from "../bus/message.ts";
+import { requestStatus, sendToPeer } from "./write-acks/messages.ts";
 import {
   type ClusterNode,
   hasNoAddress,
@@ -19,10 +20,9 @@ import {
 import { isRedisServer } from "../state.ts";
 import type { DataPosition, ReplicaStatus } from "../state/failover.ts";
 import type { StepContext } from "../step-context.ts";
-import { abortElections } from "./manual-failover.ts";
 import { isVoter } from "./majority.ts";
+import { abortElections } from "./manual-failover.ts";
 import { membersOf } from "./write-acks/members.ts";
-import { requestStatus, sendToPeer } from "./write-acks/messages.ts";
 import { endRecovery } from "./write-acks/recovery.ts";
 
 /** Time to connect to a replica that an outdated nodes.conf flags FAIL. ../health.ts waits only for the other peers. */

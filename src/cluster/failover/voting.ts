@@ -6,8 +6,10 @@
 // not know it yet. A and B then both vote, although their shard should have one vote. If a network partition
 // splits the other voters exactly in half, with A on one side and B on the other, each side can elect a
 // winner in the same epoch. The two winners get distinct epochs when they reconnect (../claims.ts).
+import { forEachSlot } from "../../base/slot-bitmap.ts";
 import type { Header, NodeId } from "../bus/message.ts";
 import { ASK_EVERY_MS, sendToPeer } from "./write-acks/messages.ts";
+import { correctStaleEpoch } from "../claims.ts";
 import {
   hasFailed,
   isMaster,
@@ -16,8 +18,6 @@ import {
   type PendingTransfer,
 } from "../node.ts";
 import { electionMs } from "../options.ts";
-import { forEachSlot } from "../bus/slot-bitmap.ts";
-import { correctStaleEpoch } from "../claims.ts";
 import type { ClusterState } from "../state.ts";
 import type { StepContext } from "../step-context.ts";
 import { isVoter } from "./majority.ts";

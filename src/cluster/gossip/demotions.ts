@@ -4,8 +4,8 @@
 // CLUSTERDOWN. Until the claim arrives, the sender redirects the clients.
 //
 // The heartbeat cannot serve as the master's claim: its bitmap may include slots that the master has given away.
+import { firstShared, slotRanges } from "../../base/slot-bitmap.ts";
 import type { Header } from "../bus/message.ts";
-import { firstShared, slotRanges } from "../bus/slot-bitmap.ts";
 import type { ClusterNode } from "../node.ts";
 import type { StepContext } from "../step-context.ts";
 

@@ -1,8 +1,15 @@
 // Parses and validates the commands that start an atomic slot migration: CLUSTER MIGRATESLOTS (from Valkey 9,
 // sent to the source) and CLUSTER MIGRATION IMPORT (from Redis 8.4, sent to the target). The error texts and
 // the order of checks follow Valkey for the first command and Redis for the second.
-import type { NodeId, SlotBitmap } from "../bus/message.ts";
-import { addRanges, emptyBitmap, firstShared, slotRanges, type SlotRange } from "../bus/slot-bitmap.ts";
+import {
+  addRanges,
+  emptyBitmap,
+  firstShared,
+  type SlotBitmap,
+  type SlotRange,
+  slotRanges,
+} from "../../base/slot-bitmap.ts";
+import type { NodeId } from "../bus/message.ts";
 import { type ClusterNode, isMaster } from "../node.ts";
 import type { ClusterState } from "../state.ts";
 import {

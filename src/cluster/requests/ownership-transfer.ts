@@ -18,16 +18,16 @@
 // replaced the target and owns the slots, the source does not take them back.
 //
 // A comment that starts with "Source:" or "Target:" names the node on which the function runs.
+import { addSlot } from "../../base/slot-bitmap.ts";
 import type { NodeId } from "../bus/message.ts";
-import { addSlot } from "../bus/slot-bitmap.ts";
 import { applyClaim } from "../claims.ts";
-import { maxAcceptedEpoch } from "../packet-validation.ts";
+import { endHandover } from "../handover.ts";
 import { hasFailed, isMaster, isReplica } from "../node.ts";
-import { OK, refuse, truncateAtNul, type Answer, type ClusterRequest, type Refusal } from "./request.ts";
-import { isReserved, reserveEpoch, useEpoch } from "./reservations.ts";
+import { maxAcceptedEpoch } from "../packet-validation.ts";
 import type { ClusterState } from "../state.ts";
 import type { StepContext } from "../step-context.ts";
-import { endHandover } from "../handover.ts";
+import { OK, refuse, truncateAtNul, type Answer, type ClusterRequest, type Refusal } from "./request.ts";
+import { isReserved, reserveEpoch, useEpoch } from "./reservations.ts";
 
 type Request<T extends ClusterRequest["type"]> = ClusterRequest & { readonly type: T };
 

@@ -1,5 +1,5 @@
 // CLUSTER RECOVER, with which `slotmesh recover` rebuilds a cluster from a minority of its nodes. No master votes.
-import { type SlotRange, slotsIn } from "../bus/slot-bitmap.ts";
+import { type SlotRange, slotsIn } from "../../base/slot-bitmap.ts";
 import { takeOver } from "../failover/election.ts";
 import { unfence } from "../failover/write-acks/fencing.ts";
 import { type ClusterNode, isReplica, isSuspectedOrFailed } from "../node.ts";

@@ -1,16 +1,16 @@
 // Builds the replies of the read-only CLUSTER subcommands as plain data. The command handlers encode them as
 // RESP.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
+import { slotRanges, type SlotRange } from "../../base/slot-bitmap.ts";
+import type { CompatVersion } from "../../resp/compatibility.ts";
 import { type Field, renderFields } from "../../resp/info-fields.ts";
-import { describeNode } from "../nodes-conf.ts";
 import type { BodyType, LinkId, NodeId } from "../bus/message.ts";
 import { countFailureReportsOf } from "../failure.ts";
 import { hasFailed, isInHandshake, isMaster, isReplica, isSuspected, type ClusterNode } from "../node.ts";
-import { refuse, truncateAtNul, type Refusal } from "./request.ts";
-import { type ClientOrigin, hostFor, ipFor, portFor } from "./client-address.ts";
-import { slotRanges, type SlotRange } from "../bus/slot-bitmap.ts";
+import { describeNode } from "../nodes-conf.ts";
 import type { ClusterState, MessageCounts } from "../state.ts";
-import type { CompatVersion } from "../../resp/compatibility.ts";
+import { type ClientOrigin, hostFor, ipFor, portFor } from "./client-address.ts";
+import { refuse, truncateAtNul, type Refusal } from "./request.ts";
 
 type State = Readonly<ClusterState>;
 

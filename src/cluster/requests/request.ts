@@ -1,12 +1,12 @@
 // The requests that the cluster state machine accepts, and the parser that builds them from the arguments of
 // CLUSTER subcommands that change the cluster.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
+import type { SlotRange } from "../../base/slot-bitmap.ts";
 import * as errors from "../../resp/errors.ts";
-import { MAX_EPOCH_JUMP } from "../packet-validation.ts";
-import { isIpAddress } from "../ip-address.ts";
 import type { NodeId } from "../bus/message.ts";
+import { isIpAddress } from "../ip-address.ts";
 import { BUS_OFFSET } from "../options.ts";
-import type { SlotRange } from "../bus/slot-bitmap.ts";
+import { MAX_EPOCH_JUMP } from "../packet-validation.ts";
 import type { HandoverReport, StreamPosition } from "../state/handovers.ts";
 
 export type ClusterRequest =

@@ -18,23 +18,23 @@
 //
 // redis-server votes only in elections. If the slotmesh masters cannot form a majority, the epoch is taken
 // without a vote, as in `SETSLOT NODE`.
-import { byteText, bytesOf } from "../../resp/byte-text.ts";
+import { byteText, bytesOf } from "../../base/byte-text.ts";
+import { BITMAP_BYTES, bitmapOf, bitmapsEqual, forEachSlot } from "../../base/slot-bitmap.ts";
 import type { Header, NodeId } from "../bus/message.ts";
-import { BITMAP_BYTES, bitmapOf, bitmapsEqual, forEachSlot } from "../bus/slot-bitmap.ts";
-import { hasNextEpoch } from "../packet-validation.ts";
+import { sendToPeer } from "../failover/write-acks/messages.ts";
+import { backoffMs, canStillWin, isVoter, votersOf, votesNeeded } from "../failover/majority.ts";
 import {
   denyIfEpochSpent,
   recordPendingTransfer,
   reasonNotToVote,
   reservationLifetimeMs,
 } from "../failover/voting.ts";
-import { backoffMs, canStillWin, isVoter, votersOf, votesNeeded } from "../failover/majority.ts";
 import { quorum } from "../failure.ts";
-import { sendToPeer } from "../failover/write-acks/messages.ts";
 import { hasFailed, isMaster, type ClusterNode, type PendingTransfer } from "../node.ts";
-import { OK, refuse, type Answer } from "./request.ts";
+import { hasNextEpoch } from "../packet-validation.ts";
 import { type ClusterState, isRedisServer } from "../state.ts";
 import type { StepContext } from "../step-context.ts";
+import { OK, refuse, type Answer } from "./request.ts";
 
 /** Time within which a winnable election is expected to finish. */
 const ELECTION_MS = 2000;

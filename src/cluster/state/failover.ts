@@ -1,7 +1,8 @@
 // The state of elections, manual failovers and epoch reservations. A "candidate" is a replica that tries to
 // replace its master. Its "siblings" are that master's other replicas.
+import type { SlotBitmap } from "../../base/slot-bitmap.ts";
 import type { StreamPosition } from "../../log/aof-position.ts";
-import type { NodeId, SlotBitmap } from "../bus/message.ts";
+import type { NodeId } from "../bus/message.ts";
 
 /** State of this replica's attempt to replace its master. */
 export type Election =

@@ -1,10 +1,10 @@
 // The replies to a denied request. Redis words them differently for a client, for EXEC and for a script.
 import { MAX_LOGGED_NAME_BYTES } from "../../acl/denial-log.ts";
+import { byteText } from "../../base/byte-text.ts";
 import type { Args } from "../../engine/args.ts";
-import { byteText } from "../../resp/byte-text.ts";
 import { ReplyError } from "../../resp/errors.ts";
-import type { Row } from "../table.ts";
 import type { Denial } from "../permissions.ts";
+import type { Row } from "../table.ts";
 
 /** Valkey's wording under each `compat-version`, because Redis has no rules for databases. */
 const DATABASE_DENIED = "No permissions to access database";

@@ -5,15 +5,15 @@
 // The tag hashes to the next slot, so clients route a cursor like a key. The position within the slot is valid
 // only for the process that the fingerprint identifies. Any other process scans the slot from its start.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
+import { bytesOf } from "../../base/byte-text.ts";
+import { Glob } from "../../base/glob.ts";
 import type { ClusterState } from "../../cluster/state.ts";
 import type { Args } from "../../engine/args.ts";
 import type { Keys } from "../../engine/keys.ts";
 import type { TypeCode } from "../../engine/keyspace/value-types.ts";
-import { bytesOf } from "../../resp/byte-text.ts";
 import { NOVALUES_OUTSIDE_HSCAN, ReplyError, SYNTAX } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import type { ClusterApi, Context } from "../context.ts";
-import { Glob } from "../../resp/glob.ts";
 import { readScanOptions, type ScanOptions } from "../generic/scan.ts";
 import { clusterOf } from "./info.ts";
 import { slotAt } from "./slot-arguments.ts";

@@ -1,15 +1,14 @@
 // Shared helpers for the atomic slot migration commands, which move whole slots between nodes
 // in one operation. There are two command sets: Valkey 9's (valkey-migrations.ts) is sent to the source node,
 // and Redis 8.4's (redis-migrations.ts) is sent to the target node.
-import type { SlotBitmap } from "../../cluster/bus/message.ts";
-import { addRanges, emptyBitmap, type SlotRange } from "../../cluster/bus/slot-bitmap.ts";
+import { addRanges, emptyBitmap, type SlotBitmap, type SlotRange } from "../../base/slot-bitmap.ts";
 import type { Args } from "../../engine/args.ts";
+import { wrongArgumentCount } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import { textsFrom } from "../arguments.ts";
 import type { Context } from "../context.ts";
-import { clusterOf } from "./info.ts";
 import type { SlotMigrations, SlotMigrationPhase, SlotMigrationJob } from "../migration.ts";
-import { wrongArgumentCount } from "../../resp/errors.ts";
+import { clusterOf } from "./info.ts";
 
 /**
  * Maps each phase to a Redis or Valkey state name. Redis and Valkey have more states than slotmesh has

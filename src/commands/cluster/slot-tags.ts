@@ -1,6 +1,6 @@
 // Converts between slots and hash tags.
+import { byteText, bytesOf } from "../../base/byte-text.ts";
 import type { Keys } from "../../engine/keys.ts";
-import { byteText, bytesOf } from "../../resp/byte-text.ts";
 
 const ALPHABET = "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ".split("");
 

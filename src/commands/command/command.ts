@@ -1,4 +1,6 @@
 // Handlers for COMMAND and its subcommands, which describe the entries of the command table.
+import { lowerAscii } from "../../base/ascii.ts";
+import { Glob } from "../../base/glob.ts";
 import type { Args } from "../../engine/args.ts";
 import {
   COMMAND_WITHOUT_KEYS,
@@ -8,17 +10,15 @@ import {
   SYNTAX,
 } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
-import { lowerAscii } from "../../resp/ascii.ts";
 import { categoriesOf } from "../categories.ts";
 import type { Context } from "../context.ts";
-import { writeDocsByName, writeInfo, writeKeyFlags } from "./docs.ts";
 import { flagBit } from "../flags.ts";
 import { findKeysBySpecs, KeyPositions, WordsFrom } from "../getkeys.ts";
-import { Glob } from "../../resp/glob.ts";
 import { writeHelp } from "../help.ts";
 import { aclCategories } from "../row.ts";
 import { moduleOf } from "../server/built-in-modules.ts";
 import { UNKNOWN, type CommandTable, type Row } from "../table.ts";
+import { writeDocsByName, writeInfo, writeKeyFlags } from "./docs.ts";
 
 export function all(ctx: Context, _args: Args, reply: Reply): void {
   const { commands } = ctx.server.table;

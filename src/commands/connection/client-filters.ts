@@ -2,8 +2,8 @@
 // The filters are those of Valkey. An invalid request gets the error of Redis, which has fewer filters.
 import { DATABASE_COUNT } from "../../../assembly/abi.ts";
 import type { User, Users } from "../../acl/users.ts";
+import { lowerAscii } from "../../base/ascii.ts";
 import type { Args } from "../../engine/args.ts";
-import { lowerAscii } from "../../resp/ascii.ts";
 import type { CompatVersion } from "../../resp/compatibility.ts";
 import {
   BAD_CLIENT_ID,

@@ -1,5 +1,5 @@
 // Formats a client's line of CLIENT LIST, CLIENT INFO and ACL LOG.
-import { fromUnicode } from "../../resp/byte-text.ts";
+import { fromUnicode } from "../../base/byte-text.ts";
 import type { CompatVersion } from "../../resp/compatibility.ts";
 import type { Client } from "../context.ts";
 import type { CommandTable } from "../table.ts";

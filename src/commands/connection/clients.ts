@@ -1,7 +1,16 @@
 // Handlers for the CLIENT subcommands that inspect and manage connections. Client tracking is in tracking.ts.
 import { Buffer } from "node:buffer";
+import { SCRIPT_USER_ATTRIBUTE } from "../../acl/script-user.ts";
+import { bytesOf } from "../../base/byte-text.ts";
 import type { Args } from "../../engine/args.ts";
-import { bytesOf } from "../../resp/byte-text.ts";
+import {
+  BIND_ATTRIBUTE,
+  LINK_ATTRIBUTE,
+  ORDER_ATTRIBUTE,
+  RELAY_ATTRIBUTE,
+  RESUME_ATTRIBUTE,
+  TERMS_ATTRIBUTE,
+} from "../../resp/bound-connection.ts";
 import {
   BAD_CLIENT_NAME,
   INVALID_PAUSE_MODE,
@@ -16,15 +25,6 @@ import type { Client, Context } from "../context.ts";
 import { writeHelp } from "../help.ts";
 import { type FilterableClients, killClients, listedClients } from "./client-filters.ts";
 import { describeClient, flagsOf, type WithLibrary } from "./client-line.ts";
-import { SCRIPT_USER_ATTRIBUTE } from "../../acl/script-user.ts";
-import {
-  BIND_ATTRIBUTE,
-  LINK_ATTRIBUTE,
-  ORDER_ATTRIBUTE,
-  RELAY_ATTRIBUTE,
-  RESUME_ATTRIBUTE,
-  TERMS_ATTRIBUTE,
-} from "../../resp/bound-connection.ts";
 
 /**
  * Returns true if the text is printable ASCII without spaces, so that it cannot break the space-separated

@@ -9,10 +9,10 @@ import {
   RDB_VERSION_NEWEST,
   RDB_VERSION_TEMPLATES,
 } from "../../../assembly/rdb/format.ts";
+import { joinBytes } from "../../base/copies.ts";
 import type { Args } from "../../engine/args.ts";
 import { LOOKUP_NO_TOUCH } from "../../engine/keys.ts";
 import { payloadFooter, payloadVersion } from "../../rdb/payload.ts";
-import { joinBytes } from "../../resp/copies.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import { OUT_OF_MEMORY, PAYLOAD_DAMAGED } from "../../resp/errors.ts";
 import type { Context } from "../context.ts";

@@ -1,12 +1,12 @@
 // Handlers for the Pub/Sub commands.
 import { databaseOfChannel } from "../../acl/databases.ts";
+import { bytesOf } from "../../base/byte-text.ts";
+import { Glob } from "../../base/glob.ts";
 import type { ClusterRequest } from "../../cluster/requests/request.ts";
 import type { Args } from "../../engine/args.ts";
-import { bytesOf } from "../../resp/byte-text.ts";
 import { SSUBSCRIBE_IN_EXEC, subcommandSyntaxError } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import type { Context } from "../context.ts";
-import { Glob } from "../../resp/glob.ts";
 import { writeHelp } from "../help.ts";
 import type { Handler } from "../row.ts";
 import { encodeConfirmation, subscriptionCount, type SubscriptionKind } from "../subscriptions.ts";

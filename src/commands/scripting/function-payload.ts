@@ -8,13 +8,13 @@ import {
   RDB_PAYLOAD_FOOTER,
   RDB_VERSION,
 } from "../../../assembly/rdb/format.ts";
+import { joinBytes } from "../../base/copies.ts";
 import type { Rdb } from "../../engine/rdb.ts";
-import { codecOf } from "../../rdb/keyspace-sink.ts";
 import { RdbError } from "../../rdb/errors.ts";
 import { encodeHeader } from "../../rdb/header.ts";
+import { codecOf } from "../../rdb/keyspace-sink.ts";
 import { payloadFooter, payloadVersion } from "../../rdb/payload.ts";
 import { RdbReader } from "../../rdb/reader.ts";
-import { joinBytes } from "../../resp/copies.ts";
 import { DAMAGED_FUNCTIONS, FUNCTION_PRE_GA, NOT_A_FUNCTION, PAYLOAD_REJECTED } from "../../resp/errors.ts";
 
 const HEAD = encodeHeader(RDB_VERSION);

@@ -1,8 +1,9 @@
 // Handlers for FCALL and the FUNCTION subcommands. They parse the arguments and write the replies. The server
 // loads and runs the functions through the `Functions` interface.
 import { RDB_VERSION } from "../../../assembly/rdb/format.ts";
-import { payloadVersion } from "../../rdb/payload.ts";
+import { Glob } from "../../base/glob.ts";
 import type { Args } from "../../engine/args.ts";
+import { payloadVersion } from "../../rdb/payload.ts";
 import {
   BAD_KEY_COUNT,
   FUNCTION_FLUSH_MODE,
@@ -20,10 +21,9 @@ import type { Reply } from "../../resp/reply.ts";
 import type { Library } from "../../scripting/functions/library.ts";
 import { FLAGS } from "../../scripting/shebang.ts";
 import type { Context } from "../context.ts";
-import { Glob } from "../../resp/glob.ts";
 import { writeHelp } from "../help.ts";
-import { readLibraries, withOldestVersion, writeLibraries } from "./function-payload.ts";
 import type { RestorePolicy, RunningFunction } from "../scripts.ts";
+import { readLibraries, withOldestVersion, writeLibraries } from "./function-payload.ts";
 
 const ENGINE = "LUA";
 

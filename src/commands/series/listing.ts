@@ -1,7 +1,7 @@
 // Writes the reply of a selection by labels, from the matches of all shards. Series and groups are sorted by name.
+import { lowerAscii } from "../../base/ascii.ts";
 import type { Label, Range, Steps } from "../../engine/series/model.ts";
 import { decodeLabels } from "../../engine/series/texts.ts";
-import { lowerAscii } from "../../resp/ascii.ts";
 import type { Reply } from "../../resp/reply.ts";
 import type { Match } from "./matches.ts";
 import { reduce } from "./merging.ts";

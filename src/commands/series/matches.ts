@@ -1,10 +1,10 @@
 // The part of a selection by labels that one shard contributes.
 import { READ } from "../../acl/pattern-set.ts";
+import { bytesOf } from "../../base/byte-text.ts";
 import type { Rows, Steps } from "../../engine/series/model.ts";
 import type { Reading } from "../../engine/series/reading.ts";
 import type { Head, View } from "../../engine/series/store.ts";
 import { decodeLabels } from "../../engine/series/texts.ts";
-import { bytesOf } from "../../resp/byte-text.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import { commandTable } from "../families.ts";
 import { allowsRow } from "../permissions.ts";

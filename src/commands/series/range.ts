@@ -1,4 +1,5 @@
 // Parses the bounds and the options of a range.
+import { lowerAscii } from "../../base/ascii.ts";
 import {
   type Aggregation,
   type Aggregator,
@@ -6,7 +7,6 @@ import {
   MAX_TIME,
   type Range,
 } from "../../engine/series/model.ts";
-import { lowerAscii } from "../../resp/ascii.ts";
 import { fail, type Words } from "./words.ts";
 
 const MAX_AGGREGATORS = 16;

@@ -1,7 +1,7 @@
 // Reads the options of the time series commands. As in RedisTimeSeries, an option is found by its name wherever it is,
 // the first one counts, and unknown words are ignored.
+import { lowerAscii } from "../../base/ascii.ts";
 import { MAX_TIME } from "../../engine/series/model.ts";
-import { lowerAscii } from "../../resp/ascii.ts";
 import { ReplyError, WRONG_TYPE, wrongArgumentCount } from "../../resp/errors.ts";
 import { parseScore } from "../sort/order.ts";
 

@@ -9,11 +9,11 @@ import {
   EVENT_TS_DELETERULE_DEST,
   EVENT_TS_DELETERULE_SRC,
 } from "../../../assembly/abi.ts";
+import { bytesOf } from "../../base/byte-text.ts";
 import type { Args } from "../../engine/args.ts";
 import type { EngineCommand } from "../../engine/exports.ts";
 import type { DefaultRule, SeriesSettings } from "../../engine/series/model.ts";
 import type { SeriesEntry } from "../../engine/series/store.ts";
-import { bytesOf } from "../../resp/byte-text.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import { wrongArgumentCount } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";

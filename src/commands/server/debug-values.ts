@@ -1,9 +1,10 @@
 // The DEBUG subcommands that show how keys and values are stored: OBJECT, SDSLEN, LISTPACK, QUICKLIST,
 // HTSTATS and HTSTATS-KEY.
+import { byteText } from "../../base/byte-text.ts";
+import { quote } from "../../base/words.ts";
 import type { Args } from "../../engine/args.ts";
 import { LOOKUP_NO_TOUCH } from "../../engine/keys.ts";
 import type { TableShape } from "../../engine/shapes.ts";
-import { byteText } from "../../resp/byte-text.ts";
 import {
   DEBUG_DATABASE_OUT_OF_RANGE,
   NOT_SDS_STRING,
@@ -13,7 +14,6 @@ import {
   NO_SUCH_KEY,
 } from "../../resp/errors.ts";
 import type { Reply, Slice } from "../../resp/reply.ts";
-import { quote } from "../../resp/words.ts";
 import { intAt } from "../arguments.ts";
 import type { Context } from "../context.ts";
 import { referencesOf } from "../generic/object.ts";

@@ -1,9 +1,11 @@
 // The DEBUG command, limited to the subcommands that are useful for testing a server: sleeping, inspecting
 // keys, toggling background tasks, reloading data and simulating crashes.
 import { EVENT_MODIFIED, FAULT_ACCESS, FAULT_UNREACHABLE } from "../../../assembly/abi.ts";
+import { toUnicode } from "../../base/byte-text.ts";
+import { joinBytes } from "../../base/copies.ts";
+import { Glob } from "../../base/glob.ts";
 import { listLinks } from "../../cluster/requests/replies.ts";
 import type { Args } from "../../engine/args.ts";
-import { toUnicode } from "../../resp/byte-text.ts";
 import {
   LOADING,
   NOT_IN_TRANSACTION,
@@ -14,14 +16,12 @@ import {
   SAVE_FAILED,
   subcommandSyntaxError,
 } from "../../resp/errors.ts";
-import { joinBytes } from "../../resp/copies.ts";
 import type { Reply } from "../../resp/reply.ts";
 import { integerAt } from "../arguments.ts";
 import type { Context } from "../context.ts";
-import { Glob } from "../../resp/glob.ts";
 import { writeHelp } from "../help.ts";
-import { SAMPLE_NAMES, writeSample } from "./debug-replies.ts";
 import { clientEviction, replyBuffer } from "./debug-clients.ts";
+import { SAMPLE_NAMES, writeSample } from "./debug-replies.ts";
 import { databaseTable, listpack, object, quicklist, sdslen, valueTable } from "./debug-values.ts";
 
 const encoder = new TextEncoder();

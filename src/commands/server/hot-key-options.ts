@@ -1,7 +1,6 @@
 // Parses the arguments of HOTKEYS START.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
-import type { SlotBitmap } from "../../cluster/bus/message.ts";
-import { addSlot, emptyBitmap, hasSlot } from "../../cluster/bus/slot-bitmap.ts";
+import { addSlot, emptyBitmap, hasSlot, type SlotBitmap } from "../../base/slot-bitmap.ts";
 import type { Args } from "../../engine/args.ts";
 import { ReplyError, SYNTAX } from "../../resp/errors.ts";
 import { slotAt } from "../cluster/slot-arguments.ts";

@@ -1,6 +1,5 @@
 // The subcommands of HOTKEYS.
-import type { SlotBitmap } from "../../cluster/bus/message.ts";
-import { emptyBitmap, slotRanges } from "../../cluster/bus/slot-bitmap.ts";
+import { emptyBitmap, type SlotBitmap, slotRanges } from "../../base/slot-bitmap.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import type { Server } from "../context.ts";

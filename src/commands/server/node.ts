@@ -1,10 +1,10 @@
 // Handlers for server-wide commands: FLUSHALL, FLUSHDB, TIME, INFO, SHUTDOWN and LOLWUT.
+import { lowerAscii } from "../../base/ascii.ts";
+import { bytesOf } from "../../base/byte-text.ts";
 import type { Args } from "../../engine/args.ts";
-import { bytesOf } from "../../resp/byte-text.ts";
 import { NO_SHUTDOWN, ReplyError, SYNTAX } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import { integerAt } from "../arguments.ts";
-import { lowerAscii } from "../../resp/ascii.ts";
 import type { Context } from "../context.ts";
 import { drawMesh } from "./lolwut.ts";
 

@@ -4,9 +4,9 @@
 //   prefix*suffix          the string at that key, with the element substituted for the star
 //   prefix*suffix->field   a field of the hash at that key
 //   #                      the element itself (GET)
+import { byteText } from "../../base/byte-text.ts";
 import type { Args } from "../../engine/args.ts";
 import type { SortKeyPattern } from "../../engine/keyspace/values.ts";
-import { byteText } from "../../resp/byte-text.ts";
 import type { Slice } from "../../resp/reply.ts";
 import type { Context } from "../context.ts";
 

@@ -3,10 +3,10 @@
 //
 // Redis 7.0 serves a blocked client from the one stream that became ready. Redis 8 repeats the whole request.
 import { TYPE_STREAM } from "../../../assembly/abi.ts";
+import { byteText } from "../../base/byte-text.ts";
 import type { Args } from "../../engine/args.ts";
 import { engine } from "../../engine/exports.ts";
 import type { Word } from "../../engine/inner.ts";
-import { byteText } from "../../resp/byte-text.ts";
 import { STREAM_GONE } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import { type WaitCondition, copyArguments } from "../blocking.ts";

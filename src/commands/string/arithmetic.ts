@@ -1,8 +1,8 @@
 // The two number types of INCREX: 64-bit integers and long doubles.
 import { EVENT_INCRBY, EVENT_INCRBYFLOAT } from "../../../assembly/abi.ts";
-import { byteText } from "../../resp/byte-text.ts";
+import { byteText } from "../../base/byte-text.ts";
+import { integerAt, NOT_INTEGER } from "../../base/integer.ts";
 import { APPLIED_INFINITE, APPLIED_OVERFLOW, type ReplyError } from "../../resp/errors.ts";
-import { integerAt, NOT_INTEGER } from "../../resp/integer.ts";
 import type { Reply, Slice } from "../../resp/reply.ts";
 import {
   addLongDoubles,

@@ -1,8 +1,8 @@
 // Comparisons of a string with a value or a digest, and the commands DIGEST, DELEX and DELIFEQ.
 import { TYPE_NONE, TYPE_STRING } from "../../../assembly/abi.ts";
+import { lowerAscii } from "../../base/ascii.ts";
 import type { Args } from "../../engine/args.ts";
 import { LOOKUP_NO_TOUCH, LOOKUP_READ } from "../../engine/keys.ts";
-import { lowerAscii } from "../../resp/ascii.ts";
 import { DELEX_CONDITION, DELEX_NOT_STRING, DIGEST_LENGTH, wrongArgumentCount } from "../../resp/errors.ts";
 import type { Reply, Slice } from "../../resp/reply.ts";
 import type { Context } from "../context.ts";

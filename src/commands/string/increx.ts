@@ -1,9 +1,9 @@
 // INCREX: increments a number within bounds and changes its expiry. The reply contains the new value and the
 // increment that was applied.
 import { EVENT_EXPIRE, EVENT_PERSIST } from "../../../assembly/abi.ts";
+import { bytesOf } from "../../base/byte-text.ts";
 import type { Args } from "../../engine/args.ts";
 import { LOOKUP_NO_TOUCH } from "../../engine/keys.ts";
-import { bytesOf } from "../../resp/byte-text.ts";
 import {
   BOUNDS_REVERSED,
   ENX_WITHOUT_EXPIRY,

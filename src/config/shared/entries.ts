@@ -11,9 +11,9 @@ import type { AclEnvironment } from "../../acl/catalog.ts";
 import { RuleError } from "../../acl/rule-error.ts";
 import { UserRules } from "../../acl/user-rules.ts";
 import { DEFAULT_USER, type UserDefinitions } from "../../acl/users.ts";
+import { bytesOf } from "../../base/byte-text.ts";
 import type { Entry, VersionedCatalog } from "../../catalog/catalog.ts";
 import { digest } from "../../io/hash.ts";
-import { bytesOf } from "../../resp/byte-text.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import { DIRECTIVES, findDirective, type Name } from "../directives.ts";
 

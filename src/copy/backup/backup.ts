@@ -1,14 +1,14 @@
 // `slotmesh backup`: saves one RDB file per master and a manifest, and repeats an attempt that a failover or a slot
 // migration has invalidated.
+import { isLoadingError } from "../../admin/live-cluster.ts";
+import type { OperatorUi } from "../../admin/operator-ui.ts";
+import { count, sum } from "../../base/numbers.ts";
 import { BucketError } from "../../bucket/store.ts";
 import { OperatorError } from "../../client/errors.ts";
 import type { Target } from "../../client/resp-client.ts";
 import { monotonicMs, nowMs, pause } from "../../io/clock.ts";
 import { DiskError, pathAndReasonOf } from "../../io/disk.ts";
 import { randomFraction } from "../../io/random.ts";
-import { count, sum } from "../../admin/text/numbers.ts";
-import type { OperatorUi } from "../../admin/operator-ui.ts";
-import { isLoadingError } from "../../admin/live-cluster.ts";
 import { isBucketUrl, openBucket } from "../bucket-url.ts";
 import { localClockWarnings, withClocks } from "../clocks.ts";
 import { type Deployment, proxyRemedyOf, surveyDeployment } from "../deployment.ts";

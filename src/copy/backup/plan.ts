@@ -1,7 +1,7 @@
 // The plan of a backup: its files, their expected keys, and the guarantee that the servers can give.
-import { count, sum } from "../../admin/text/numbers.ts";
 import { countSlots } from "../../admin/node-view.ts";
-import { columns } from "../../admin/text/table.ts";
+import { count, sum } from "../../base/numbers.ts";
+import { columns } from "../../base/table.ts";
 import { readDatasetBytes, readKeyCount, withMasters } from "../connected-masters.ts";
 import { type Deployment, deploymentText } from "../deployment.ts";
 import type { Guarantee } from "../source/stored/manifest.ts";

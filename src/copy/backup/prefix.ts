@@ -1,11 +1,11 @@
 // The prefix in a bucket that a backup writes. Its objects have the names and contents of a backup directory's files.
+import { bytesOf, byteText } from "../../base/byte-text.ts";
 import { type Bucket, ignoreBucketError } from "../../bucket/bucket.ts";
 import { isServerObject } from "../../bucket/layout.ts";
 import { PART_BYTES, Upload } from "../../bucket/transfer.ts";
 import { OperatorError } from "../../client/errors.ts";
 import { waitAtMost } from "../../io/clock.ts";
 import { randomHex } from "../../io/random.ts";
-import { bytesOf, byteText } from "../../resp/byte-text.ts";
 import { DRAFT_NAME, formatManifest, type Manifest, MANIFEST_NAME } from "../source/stored/manifest.ts";
 import { type BackupOutput, type FileContent, refuseUsed } from "./directory.ts";
 

@@ -1,9 +1,9 @@
 // Checks that the snapshots of a cluster's masters have every slot exactly once, and that no master had been replaced.
-import { ignoreNodeFailure, OperatorError } from "../../client/errors.ts";
-import { addRanges, emptyBitmap, firstShared, rangesOf, rangeText } from "../../cluster/bus/slot-bitmap.ts";
 import { readClusterNodes } from "../../admin/listed-secrets.ts";
 import { isAlive, LiveCluster } from "../../admin/live-cluster.ts";
 import { type NodeLine, type NodeView, parseView, viewOf } from "../../admin/node-view.ts";
+import { addRanges, emptyBitmap, firstShared, rangesOf, rangeText } from "../../base/slot-bitmap.ts";
+import { ignoreNodeFailure, OperatorError } from "../../client/errors.ts";
 import { withMasters } from "../connected-masters.ts";
 import { coverageProblem, type Deployment, REPLY_TIMEOUT_MS, type CopiedShard } from "../deployment.ts";
 import type { BackupFile } from "../source/stored/manifest.ts";

@@ -1,9 +1,9 @@
 // Finds keys that one live deployment has and another lacks. Expiries explain many differences between two counts,
 // and only the names show whether a key is lost.
+import { byteText } from "../../base/byte-text.ts";
 import { OperatorError } from "../../client/errors.ts";
 import { nowMs } from "../../io/clock.ts";
 import { keyText } from "../../rdb/errors.ts";
-import { byteText } from "../../resp/byte-text.ts";
 import { earliestClock } from "../clocks.ts";
 import type { Deployment } from "../deployment.ts";
 import type { KeySink, SourceKey } from "../model.ts";

@@ -1,5 +1,5 @@
 // The last step of an import: compares the number of keys of the source and the target.
-import { count } from "../../admin/text/numbers.ts";
+import { count } from "../../base/numbers.ts";
 import { OperatorError } from "../../client/errors.ts";
 import { Selection } from "../selection.ts";
 import { findAbsentKey } from "./absent-keys.ts";

@@ -1,12 +1,12 @@
 // Counts the keys of a live deployment with INFO or DBSIZE.
+import { addCount, sum } from "../../base/numbers.ts";
 import { withLink } from "../../client/command-link.ts";
-import { attributesIn, type Info, numberIn } from "../../resp/info-fields.ts";
+import { readOptionalInfo } from "../../client/info.ts";
 import { commandTable } from "../../commands/families.ts";
-import { addCount, sum } from "../../admin/text/numbers.ts";
+import { attributesIn, type Info, numberIn } from "../../resp/info-fields.ts";
 import type { Deployment } from "../deployment.ts";
 import { Selection } from "../selection.ts";
 import { readDatabases, withoutUnserved } from "../source/live/databases.ts";
-import { readOptionalInfo } from "../../client/info.ts";
 import { createReadingLink } from "../source/live/link.ts";
 
 export interface KeyStats {

@@ -1,9 +1,9 @@
 // Imports a live deployment into another: plan, first copy, optional following, and count check.
+import type { OperatorUi } from "../../admin/operator-ui.ts";
+import { indexCountText, sum } from "../../base/numbers.ts";
 import { OperatorError } from "../../client/errors.ts";
 import { monotonicMs } from "../../io/clock.ts";
 import { keyText, RdbError } from "../../rdb/errors.ts";
-import { indexCountText, sum } from "../../admin/text/numbers.ts";
-import type { OperatorUi } from "../../admin/operator-ui.ts";
 import { CLOCK_STEP_MS, ExpiryShift, withClocks } from "../clocks.ts";
 import { requireIdle, requireWhole } from "../completeness.ts";
 import { followUntilStopped, type LoopOptions, staysIdle } from "../follow/loop.ts";
@@ -21,15 +21,15 @@ import { PsyncRefused } from "../source/replica-link.ts";
 import { scanSource } from "../source/scan.ts";
 import { isDecodingError, isUnknownFormat } from "../source/values.ts";
 import type { CountCheck, ExpectedKeys } from "../target/destination.ts";
+import { TargetIndexes } from "../target/indexes.ts";
 import { UNFINISHED_SOURCE } from "../target/marker.ts";
 import type { TargetWriter } from "../target/writer.ts";
-import { hasChangedBetween, readKeyStats } from "./key-stats.ts";
 import { compareCounts, type CountComparison, keysText } from "./count-check.ts";
+import { hasChangedBetween, readKeyStats } from "./key-stats.ts";
 import type { ImportOptions, ImportReport, PlanReport } from "./model.ts";
 import { refuseVisibleMarker } from "./overlap.ts";
 import { type ImportPlan, planImport } from "./plan.ts";
 import { emptyTarget } from "./rerun.ts";
-import { TargetIndexes } from "../target/indexes.ts";
 
 const HIDDEN_CLOCK =
   "The clocks of the source and the target could not be compared, so the expired keys may be alive on the source. Allow TIME for both users.";

@@ -1,17 +1,17 @@
 // Refuses an import whose source and target share data. Addresses prove nothing, because a server can have several.
-import { fieldsOf } from "../../resp/reply-reader.ts";
-import { ignoreErrorReply, ignoreNodeFailure, OperatorError } from "../../client/errors.ts";
+import { byteText } from "../../base/byte-text.ts";
 import { addressText } from "../../client/address.ts";
+import { type CommandLink, withLink, withLinks } from "../../client/command-link.ts";
+import { ignoreErrorReply, ignoreNodeFailure, OperatorError } from "../../client/errors.ts";
+import { readOptionalInfo } from "../../client/info.ts";
+import { textOf } from "../../client/replies.ts";
 import { pause } from "../../io/clock.ts";
 import { randomHex } from "../../io/random.ts";
-import { byteText } from "../../resp/byte-text.ts";
+import { fieldsOf } from "../../resp/reply-reader.ts";
 import type { Deployment, CopiedShard } from "../deployment.ts";
 import { NO_VALUES } from "../sinks.ts";
 import { KeyReader } from "../source/key-reader.ts";
-import { readOptionalInfo } from "../../client/info.ts";
 import { createReadingLink } from "../source/live/link.ts";
-import { type CommandLink, withLink, withLinks } from "../../client/command-link.ts";
-import { textOf } from "../../client/replies.ts";
 import type { Destination } from "../target/destination.ts";
 import { MARKER_KEY } from "../target/marker.ts";
 import type { Sides } from "./model.ts";

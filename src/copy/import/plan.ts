@@ -1,36 +1,19 @@
 // Surveys both sides of an import, chooses the method, and runs every check that precedes the first write.
+import { bytesOf, byteText } from "../../base/byte-text.ts";
+import { addCount, count, sum } from "../../base/numbers.ts";
 import { NodeReplyError, OperatorError } from "../../client/errors.ts";
 import { isRefusal } from "../../client/replies.ts";
-import { bytesOf, byteText } from "../../resp/byte-text.ts";
-import { addCount, count, sum } from "../../admin/text/numbers.ts";
 import { assumeClocks, ExpiryShift, withClocks } from "../clocks.ts";
 import { requireIdle, requireSupported, requireWhole } from "../completeness.ts";
 import { withMasters } from "../connected-masters.ts";
 import { type Deployment, deploymentText, proxyRemedyOf, surveyDeployment } from "../deployment.ts";
 import { requireFollowable } from "../follow/psync/requirements.ts";
 import { requireTracking } from "../follow/tracking/changed-keys.ts";
-import { TRACKING_LIMITS } from "../follow/tracking/replicator.ts";
 import { SEVERAL_DATABASES } from "../follow/tracking/mirror.ts";
+import { TRACKING_LIMITS } from "../follow/tracking/replicator.ts";
 import { warningLine } from "../model.ts";
 import { type Skipped, skippedLines } from "../omissions.ts";
 import { Selection } from "../selection.ts";
-import { KeyListing } from "../source/live/key-listing.ts";
-import { librariesDenied, readLibraries } from "../source/live/libraries.ts";
-import { type LiveMasters, withLiveMasters } from "../source/live/masters.ts";
-import { canPsync } from "../source/psync.ts";
-import { DATABASES_DENIED } from "../source/scan.ts";
-import { ValueDecoder } from "../source/values.ts";
-import { type Destination, prepareDestination } from "../target/destination.ts";
-import { Libraries } from "../target/libraries.ts";
-import { MARKER_KEY } from "../target/marker.ts";
-import type { Needs } from "../target/needs.ts";
-import { directiveWarnings } from "../target/checks/directives.ts";
-import { sampleAbsentShare } from "./absent-keys.ts";
-import { type KeyStats, readKeyStats, totalKeys } from "./key-stats.ts";
-import { refuseSharedKeys } from "./merged-keys.ts";
-import type { ImportOptions, Method, Sides } from "./model.ts";
-import { refuseOverlap } from "./overlap.ts";
-import { checkRerun } from "./rerun.ts";
 import {
   indexesDenied,
   indexesLeftOut,
@@ -39,7 +22,24 @@ import {
   readIndexes,
   storedFormOf,
 } from "../source/live/indexes.ts";
+import { KeyListing } from "../source/live/key-listing.ts";
+import { librariesDenied, readLibraries } from "../source/live/libraries.ts";
+import { type LiveMasters, withLiveMasters } from "../source/live/masters.ts";
+import { canPsync } from "../source/psync.ts";
+import { DATABASES_DENIED } from "../source/scan.ts";
+import { ValueDecoder } from "../source/values.ts";
+import { directiveWarnings } from "../target/checks/directives.ts";
+import { type Destination, prepareDestination } from "../target/destination.ts";
 import { planIndexes, requireSearch } from "../target/indexes.ts";
+import { Libraries } from "../target/libraries.ts";
+import { MARKER_KEY } from "../target/marker.ts";
+import type { Needs } from "../target/needs.ts";
+import { sampleAbsentShare } from "./absent-keys.ts";
+import { type KeyStats, readKeyStats, totalKeys } from "./key-stats.ts";
+import { refuseSharedKeys } from "./merged-keys.ts";
+import type { ImportOptions, Method, Sides } from "./model.ts";
+import { refuseOverlap } from "./overlap.ts";
+import { checkRerun } from "./rerun.ts";
 
 export interface ImportPlan extends Sides {
   readonly method: Method;

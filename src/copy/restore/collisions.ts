@@ -1,8 +1,8 @@
 // Detects keys that would overwrite each other because `--map-db` merges their databases. Memory usage is bounded:
 // a table stores 64-bit hashes of the names. If the hashes do not fit, the source is read several times.
+import { sum } from "../../base/numbers.ts";
 import { OperatorError } from "../../client/errors.ts";
 import { randomWords } from "../../io/random.ts";
-import { sum } from "../../admin/text/numbers.ts";
 import type { KeySource, SourceKey } from "../model.ts";
 import { hashOf } from "../name-hash.ts";
 import { collisionError, type Selection } from "../selection.ts";

@@ -1,10 +1,10 @@
 // Handles the keys that both the source and the target have: names them, and restores them under other names.
-import { escapeBytes } from "../../admin/text/key-text.ts";
-import { count } from "../../admin/text/numbers.ts";
+import { bytesOf, byteText } from "../../base/byte-text.ts";
+import { escapeBytes } from "../../base/key-text.ts";
+import { count } from "../../base/numbers.ts";
 import { OperatorError } from "../../client/errors.ts";
 import { nowMs } from "../../io/clock.ts";
 import { keyText } from "../../rdb/errors.ts";
-import { bytesOf, byteText } from "../../resp/byte-text.ts";
 import type { Deployment } from "../deployment.ts";
 import { type KeySink, qualifiedName, type SourceKey } from "../model.ts";
 import { SelectingSink, Selection } from "../selection.ts";

@@ -1,5 +1,5 @@
 // Formats the plan of a restore.
-import { count, librariesText, sizeText } from "../../admin/text/numbers.ts";
+import { count, librariesText, sizeText } from "../../base/numbers.ts";
 import { type Deployment, deploymentText } from "../deployment.ts";
 import type { StoredSource } from "../model.ts";
 import { skippedLines } from "../omissions.ts";

@@ -1,12 +1,12 @@
 // Loads a backup, an RDB file or AOFs into a deployment. The source is read twice: the first pass checks and measures it,
 // so that damaged files and an unsuitable target are refused before the first write.
+import type { OperatorUi } from "../../admin/operator-ui.ts";
+import { indexCountText, librariesText } from "../../base/numbers.ts";
 import { BucketError } from "../../bucket/store.ts";
 import { OperatorError } from "../../client/errors.ts";
 import type { Target } from "../../client/resp-client.ts";
 import { monotonicMs, nowMs } from "../../io/clock.ts";
 import { DiskError, pathAndReasonOf } from "../../io/disk.ts";
-import { indexCountText, librariesText } from "../../admin/text/numbers.ts";
-import type { OperatorUi } from "../../admin/operator-ui.ts";
 import { localClockWarnings, withClocks } from "../clocks.ts";
 import { type CompletenessOptions, requireIdle, requireSupported, requireWhole } from "../completeness.ts";
 import { type Deployment, surveyDeployment } from "../deployment.ts";
@@ -15,23 +15,23 @@ import { type Skipped, skippedLines } from "../omissions.ts";
 import { rateText, withProgress } from "../progress.ts";
 import { SelectingSink, type Selection } from "../selection.ts";
 import type { StopPoint } from "../source/stored/aof/cut.ts";
-import { openPaths } from "../source/stored/open.ts";
 import { findNodeDirectories, inUseWarnings } from "../source/stored/node-directory.ts";
+import { openPaths } from "../source/stored/open.ts";
 import { StreamSplitter } from "../source/stream-pieces.ts";
 import { ValueDecoder } from "../source/values.ts";
+import { directiveWarnings } from "../target/checks/directives.ts";
 import {
   type CountCheck,
   type DestinationOptions,
   isEmptyOrRerun,
   prepareDestination,
 } from "../target/destination.ts";
-import { directiveWarnings } from "../target/checks/directives.ts";
+import { planIndexes, requireSearch, TargetIndexes } from "../target/indexes.ts";
 import { RERUN } from "../target/routing/errors.ts";
 import type { TargetWriter } from "../target/writer.ts";
 import { type Conflict, ConflictList, findConflicts, KeepingRestore, type ReadSource } from "./conflicts.ts";
 import { planLines } from "./plan.ts";
 import { checkSource, type SourceCheck, sourceWarnings } from "./source-check.ts";
-import { planIndexes, requireSearch, TargetIndexes } from "../target/indexes.ts";
 
 export interface RestoreOptions extends CompletenessOptions {
   /** A backup directory, an RDB file, a directory with AOFs, or an `s3://` URL. */

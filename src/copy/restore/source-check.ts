@@ -1,7 +1,7 @@
 // The first pass of a restore, which reads the whole source and writes nothing.
-import { nowMs } from "../../io/clock.ts";
-import { addCount, sum } from "../../admin/text/numbers.ts";
 import type { OperatorUi } from "../../admin/operator-ui.ts";
+import { addCount, sum } from "../../base/numbers.ts";
+import { nowMs } from "../../io/clock.ts";
 import { earliestClock } from "../clocks.ts";
 import type { Deployment } from "../deployment.ts";
 import { keySlot, layoutOf } from "../key-slots.ts";

@@ -1,5 +1,7 @@
 // Parses a streamed RDB, from a file or from a full sync, and passes its keys to a KeySink.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
+import { bytesOf, byteText } from "../../base/byte-text.ts";
+import { plainBytes } from "../../base/copies.ts";
 import { slotOf } from "../../client/slots.ts";
 import { stageOf } from "../../engine/keyspace/staging.ts";
 import { SMALL_VALUE_BYTES } from "../../rdb/collected-value.ts";
@@ -9,8 +11,6 @@ import { RdbReader } from "../../rdb/reader.ts";
 import type { RdbKey, RdbSink, RdbValue } from "../../rdb/sink.ts";
 import { skipModuleFields } from "../../rdb/skipped-values.ts";
 import { type Parse, type TextHead, ValueParser } from "../../rdb/value-parser.ts";
-import { bytesOf, byteText } from "../../resp/byte-text.ts";
-import { plainBytes } from "../../resp/copies.ts";
 import type { KeySink, SourceKey } from "../model.ts";
 import { stringPieces } from "./value-pieces.ts";
 import { asOperatorError, newerVersionWarning, type ValueDecoder } from "./values.ts";

@@ -2,23 +2,23 @@
 //
 // The link must not pass for a replica that stores data. It announces no port and no node ID, so no failover
 // can promote it. It acknowledges only offset 0, so it never satisfies WAIT or `cluster-write-acks`.
-import { ignoreErrorReply, NodeReplyError, OperatorError } from "../../client/errors.ts";
-import { retryWhile } from "../../io/time/polling.ts";
-import { requestName } from "../../client/command-link.ts";
+import { withHint } from "../../admin/text/connection-hints.ts";
+import { printableLine } from "../../base/printable.ts";
 import { addressText, connectTo } from "../../client/address.ts";
+import { requestName } from "../../client/command-link.ts";
+import { ignoreErrorReply, NodeReplyError, OperatorError } from "../../client/errors.ts";
 import type { Target } from "../../client/resp-client.ts";
 import { every, Sequence, type Timer } from "../../io/clock.ts";
 import { reasonOf } from "../../io/reason.ts";
 import type { Connection } from "../../io/sockets.ts";
+import { retryWhile } from "../../io/time/polling.ts";
+import type { StreamPosition } from "../../log/aof-position.ts";
 import { PayloadReader } from "../../replication/payload.ts";
 import { parsePsyncReply } from "../../replication/psync.ts";
 import { CAPABILITY_ARGUMENTS, VALKEY_FORMAT_RELEASE } from "../../replication/rdb-support.ts";
 import { encodeRequest, type Part } from "../../resp/encode.ts";
 import { ReplyError, withoutArguments } from "../../resp/errors.ts";
-import { printableLine } from "../../resp/printable.ts";
 import { ReplyReader, type ReplyValue } from "../../resp/reply-reader.ts";
-import { withHint } from "../../admin/text/connection-hints.ts";
-import type { StreamPosition } from "../../log/aof-position.ts";
 import { REPLY_TIMEOUT_MS } from "../deployment.ts";
 import { LinkInput, LinkLost } from "./link-input.ts";
 

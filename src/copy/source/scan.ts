@@ -1,5 +1,5 @@
 // Reads a live deployment with SCAN, which needs no privileges of a replica.
-import { bytesOf } from "../../resp/byte-text.ts";
+import { bytesOf } from "../../base/byte-text.ts";
 import type { Deployment } from "../deployment.ts";
 import type { KeySink, KeySource } from "../model.ts";
 import { Selection } from "../selection.ts";

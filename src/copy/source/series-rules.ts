@@ -1,12 +1,12 @@
 // Finds the compaction rules in the RDB value of a time series. assembly/modules/series/ describes the fields.
 import { RDB_MODULE_DOUBLE, RDB_MODULE_TEXT, RDB_TYPE_MODULE } from "../../../assembly/rdb/format.ts";
 import { mayHaveRules } from "../../admin/type-support.ts";
+import { bytesOf } from "../../base/byte-text.ts";
 import { keyText } from "../../rdb/errors.ts";
 import { SERIES_TYPE } from "../../rdb/module-types.ts";
 import type { RdbCodec } from "../../rdb/sink.ts";
 import { moduleTypeName } from "../../rdb/unsupported.ts";
 import { type Parse, ValueParser } from "../../rdb/value-parser.ts";
-import { bytesOf } from "../../resp/byte-text.ts";
 import type { RawReply } from "../../resp/reply-reader.ts";
 import type { CopiedShard } from "../deployment.ts";
 import type { KeySink } from "../model.ts";

@@ -2,7 +2,7 @@
 //
 // The snapshots of a cluster have each key once if every master owned its slots at the moment of its snapshot.
 // The slots are therefore checked right before and after that moment. Later migrations do not matter.
-import { sum } from "../../admin/text/numbers.ts";
+import { sum } from "../../base/numbers.ts";
 import { OperatorError } from "../../client/errors.ts";
 import type { StreamPosition } from "../../log/aof-position.ts";
 import type { StoredIndex } from "../../rdb/indexes/stored-index.ts";
@@ -11,9 +11,9 @@ import { type CopiedShard, ownershipOf } from "../deployment.ts";
 import { ownsDatabase } from "../key-slots.ts";
 import type { KeySink, SourceKey } from "../model.ts";
 import { overrideSink } from "../sinks.ts";
-import { MasterChanged, SourceMaster, migrationError } from "./source-master.ts";
 import { RdbKeys } from "./rdb-keys.ts";
 import { type LinkOptions, ReplicaLink } from "./replica-link.ts";
+import { MasterChanged, SourceMaster, migrationError } from "./source-master.ts";
 import type { ValueDecoder } from "./values.ts";
 
 const MAX_ATTEMPTS = 3;

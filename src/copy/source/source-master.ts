@@ -1,10 +1,10 @@
 // A master of the source, with an ordinary connection beside the replica link. It reconnects when needed.
-import { reasonOf } from "../../io/reason.ts";
-import { CommandLink, type Request, requestName } from "../../client/command-link.ts";
-import { rangeText, type SlotRange } from "../../cluster/bus/slot-bitmap.ts";
-import type { RawReply, ReplyValue } from "../../resp/reply-reader.ts";
-import { ConnectionError, errorReplyOf, NodeReplyError, OperatorError } from "../../client/errors.ts";
 import { viewOf } from "../../admin/node-view.ts";
+import { rangeText, type SlotRange } from "../../base/slot-bitmap.ts";
+import { CommandLink, type Request, requestName } from "../../client/command-link.ts";
+import { ConnectionError, errorReplyOf, NodeReplyError, OperatorError } from "../../client/errors.ts";
+import { reasonOf } from "../../io/reason.ts";
+import type { RawReply, ReplyValue } from "../../resp/reply-reader.ts";
 import { REPLY_TIMEOUT_MS, type CopiedShard } from "../deployment.ts";
 import { LinkLost } from "./link-input.ts";
 import { isTemporary } from "./replica-link.ts";

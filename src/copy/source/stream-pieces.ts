@@ -6,12 +6,12 @@
 //
 //   | node count | per node: first ID, listpack | length | last ID | first ID | greatest deleted ID | entries added | groups |
 import { RDB_NODE_PACKED, RDB_TYPE_LIST_QUICKLIST_2 } from "../../../assembly/rdb/format.ts";
+import { byteText } from "../../base/byte-text.ts";
+import { joinBytes } from "../../base/copies.ts";
 import { corruptValue } from "../../rdb/errors.ts";
 import type { RdbValue } from "../../rdb/sink.ts";
 import { type Parse, ValueParser } from "../../rdb/value-parser.ts";
 import { rdbLength } from "../../rdb/writer.ts";
-import { byteText } from "../../resp/byte-text.ts";
-import { joinBytes } from "../../resp/copies.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import { type KeySink, qualifiedName, type SourceKey } from "../model.ts";
 import { CommandCursor } from "../resp-cursor.ts";

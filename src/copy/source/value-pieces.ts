@@ -11,14 +11,14 @@ import {
   RDB_TYPE_ZSET_2,
   RDB_VERSION,
 } from "../../../assembly/rdb/format.ts";
+import { bytesOf } from "../../base/byte-text.ts";
+import { joinBytes } from "../../base/copies.ts";
 import { SMALL_VALUE_BYTES } from "../../rdb/collected-value.ts";
 import { corruptValue } from "../../rdb/errors.ts";
 import { LzfStream } from "../../rdb/lzf-stream.ts";
 import type { RdbValue } from "../../rdb/sink.ts";
 import { type Parse, type TextHead, ValueParser } from "../../rdb/value-parser.ts";
 import { rdbLength } from "../../rdb/writer.ts";
-import { bytesOf } from "../../resp/byte-text.ts";
-import { joinBytes } from "../../resp/copies.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import type { KeySink, PieceSink, SourceKey, SplittableType } from "../model.ts";
 import type { ValueEngine } from "./value-engine.ts";

@@ -12,6 +12,9 @@ import {
   RDB_VERSION,
   RDB_VERSION_PRODUCERS,
 } from "../../../assembly/rdb/format.ts";
+import { missingTypes } from "../../admin/type-support.ts";
+import { bytesOf } from "../../base/byte-text.ts";
+import { joinBytes, plainBytes } from "../../base/copies.ts";
 import { OperatorError } from "../../client/errors.ts";
 import type { IncomingValue } from "../../engine/incoming.ts";
 import {
@@ -38,10 +41,7 @@ import {
   unsupportedName,
 } from "../../rdb/unsupported.ts";
 import { type Parse, ValueParser } from "../../rdb/value-parser.ts";
-import { bytesOf } from "../../resp/byte-text.ts";
-import { joinBytes, plainBytes } from "../../resp/copies.ts";
 import { OUT_OF_MEMORY } from "../../resp/errors.ts";
-import { missingTypes } from "../../admin/type-support.ts";
 import { connectServer, type Deployment, type CopiedShard } from "../deployment.ts";
 import type { KeySink, SourceKey } from "../model.ts";
 import { rdbVersionOf } from "../rdb-versions.ts";

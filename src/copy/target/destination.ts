@@ -1,11 +1,11 @@
 // The target of a restore or an import, from the checks before the first write to the count check after the last.
+import { count } from "../../base/numbers.ts";
 import { NodeReplyError, OperatorError } from "../../client/errors.ts";
 import { readOptionalInfo } from "../../client/info.ts";
+import { parseRedirect } from "../../client/redirect.ts";
 import { nowMs } from "../../io/clock.ts";
 import { digest } from "../../io/hash.ts";
 import { randomHex } from "../../io/random.ts";
-import { parseRedirect } from "../../client/redirect.ts";
-import { count } from "../../admin/text/numbers.ts";
 import { type ConnectedMaster, withMasters } from "../connected-masters.ts";
 import type { Deployment } from "../deployment.ts";
 import {

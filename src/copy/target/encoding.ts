@@ -1,6 +1,6 @@
 // Encodes the writer's commands directly into the batches of a router.
-import { bytesOf } from "../../resp/byte-text.ts";
-import { copyBytes } from "../../resp/copies.ts";
+import { bytesOf } from "../../base/byte-text.ts";
+import { copyBytes } from "../../base/copies.ts";
 import { bulkBytes, head, writeAscii, writeBulk } from "../../resp/encode.ts";
 import type { SourceKey } from "../model.ts";
 import type { OnReplies } from "./routing/batch.ts";

@@ -1,9 +1,9 @@
 // Reaches the master that creates the search indexes of a database. A pinned database can move during a copy.
+import { printableLine } from "../../base/printable.ts";
 import type { Request } from "../../client/command-link.ts";
 import { isError } from "../../client/replies.ts";
 import { monotonicMs, pause } from "../../io/clock.ts";
 import { withoutArguments } from "../../resp/errors.ts";
-import { printableLine } from "../../resp/printable.ts";
 import type { RawReply } from "../../resp/reply-reader.ts";
 import { type ConnectedMaster, withMasters } from "../connected-masters.ts";
 import { type CopiedShard, type Deployment, surveyDeployment } from "../deployment.ts";

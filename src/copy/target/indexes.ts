@@ -4,13 +4,13 @@
 //
 // Nothing here may delete keys. A TEMPORARY index deletes its documents when it is dropped, and when it is idle, as
 // it is on a target that no client uses yet.
+import { bytesOf } from "../../base/byte-text.ts";
+import { printableLine } from "../../base/printable.ts";
 import { OperatorError } from "../../client/errors.ts";
 import { isError } from "../../client/replies.ts";
 import { Sequence } from "../../io/clock.ts";
 import { nameText } from "../../rdb/indexes/stored-index.ts";
-import { bytesOf } from "../../resp/byte-text.ts";
 import { withoutArguments } from "../../resp/errors.ts";
-import { printableLine } from "../../resp/printable.ts";
 import type { IndexDefinition } from "../../search/definition/model.ts";
 import { synonymsMissingFrom } from "../../search/definition/synonyms.ts";
 import { aliasesIn, hasSameEntries } from "../../search/definition/words.ts";

@@ -1,8 +1,8 @@
 // Writes only the keys and libraries that the target lacks. Clients may write meanwhile, so each key appears in one
 // atomic step: a value that arrives in pieces is built under a temporary name in the key's slot, and then renamed.
+import { bytesOf } from "../../base/byte-text.ts";
+import { joinBytes } from "../../base/copies.ts";
 import { slotOf } from "../../client/slots.ts";
-import { bytesOf } from "../../resp/byte-text.ts";
-import { joinBytes } from "../../resp/copies.ts";
 import { encodeRequest, type Part } from "../../resp/encode.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import type { ReplyValue } from "../../resp/reply-reader.ts";

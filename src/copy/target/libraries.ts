@@ -1,8 +1,8 @@
 // Collects the function libraries of a source. Every shard of a cluster reports its own copy of a library.
+import { byteText } from "../../base/byte-text.ts";
+import { printableLine } from "../../base/printable.ts";
 import { OperatorError } from "../../client/errors.ts";
-import { byteText } from "../../resp/byte-text.ts";
 import { ReplyError } from "../../resp/errors.ts";
-import { printableLine } from "../../resp/printable.ts";
 import { parseLibraryHeader } from "../../scripting/functions/library.ts";
 
 /** Unlike `*`, this pattern counts as a selection, which leaves the libraries out. */

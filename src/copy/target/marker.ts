@@ -1,6 +1,6 @@
 // The key that a restore or an import keeps in database 0 of its target until it has finished. The marker lets the
 // same command run again on the target, which is then no longer empty. It is never copied or compared as data.
-import { bytesOf } from "../../resp/byte-text.ts";
+import { bytesOf } from "../../base/byte-text.ts";
 
 export const MARKER_NAME = "__slotmesh_unfinished_copy__";
 export const MARKER_KEY = bytesOf(MARKER_NAME);

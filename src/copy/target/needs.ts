@@ -1,15 +1,15 @@
 // Describes what a target must provide for a source, so that a copy can be refused before its first write.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
+import { joinBytes } from "../../base/copies.ts";
+import { addCount } from "../../base/numbers.ts";
 import { nowMs } from "../../io/clock.ts";
-import { joinBytes } from "../../resp/copies.ts";
-import { addCount } from "../../admin/text/numbers.ts";
 import type { CopiedShard } from "../deployment.ts";
 import { keySlot, type SlotLayout } from "../key-slots.ts";
+import type { KeySink, PieceSink, PiecesType, SourceKey } from "../model.ts";
 import { CommandCursor } from "../resp-cursor.ts";
 import { Compressibility } from "./compressibility.ts";
 import { Libraries } from "./libraries.ts";
 import { isMarkerKey } from "./marker.ts";
-import type { KeySink, PieceSink, PiecesType, SourceKey } from "../model.ts";
 import { measurePayload, versionOfPayload } from "./payload-size.ts";
 
 /** A server may keep a collection of up to this many elements in a compact encoding. */

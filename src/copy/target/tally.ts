@@ -1,5 +1,5 @@
 // Counts the written keys, and bounds how many of them have expired at a given time, in constant memory.
-import { sum } from "../../admin/text/numbers.ts";
+import { sum } from "../../base/numbers.ts";
 
 /** A bucket is about 1% wider than the bucket before it. The first buckets are 11 ms wide. */
 const BUCKETS_PER_DOUBLING = 64;

@@ -1,6 +1,6 @@
 // The sink that writes keys to a cluster or a single server. It overwrites existing keys, and applies the writes of
 // a slot exactly once and in order, also while the slot migrates. A failover or a lost connection stops it.
-import { bytesOf, byteText } from "../../resp/byte-text.ts";
+import { bytesOf, byteText } from "../../base/byte-text.ts";
 import { encodeRequest, type Part } from "../../resp/encode.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import type { ReplyValue } from "../../resp/reply-reader.ts";

@@ -1,5 +1,5 @@
 // The state of a second pass: both sides' records of the keys in some differing buckets.
-import { byteText } from "../../resp/byte-text.ts";
+import { byteText } from "../../base/byte-text.ts";
 import type { SourceKey } from "../model.ts";
 import type { DifferenceKind, KeyDifference, SideName, ValueDigest } from "./model.ts";
 import type { Periods } from "./periods.ts";

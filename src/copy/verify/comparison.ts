@@ -1,8 +1,8 @@
 // Finds the keys that differ, in bounded memory. The first pass reads both sides and sums their digests per bucket. If
 // sums differ, a further pass reads the keys of as many differing buckets as fit in memory. The keys that differ there
 // are fetched once more from each live side, because the scans have read them at different moments.
-import { bytesOf } from "../../resp/byte-text.ts";
 import type { OperatorUi } from "../../admin/operator-ui.ts";
+import { bytesOf } from "../../base/byte-text.ts";
 import type { ExpiryShift } from "../clocks.ts";
 import type { KeySink } from "../model.ts";
 import { blendedFraction, type Position, withProgress } from "../progress.ts";
@@ -12,12 +12,12 @@ import { MARKER_NAME } from "../target/marker.ts";
 import { bucketOf, Buckets } from "./buckets.ts";
 import { Candidates } from "./candidates.ts";
 import { type DigestReceiver, DigestSink } from "./digest-sink.ts";
+import { compareIndexes } from "./indexes.ts";
 import { LibraryVersions } from "./libraries.ts";
 import type { KeyDifference, LibraryDifference, Outcome, Side, SideName } from "./model.ts";
 import { PayloadDigester } from "./payloads.ts";
 import { Periods } from "./periods.ts";
 import { SideSink } from "./side-sink.ts";
-import { compareIndexes } from "./indexes.ts";
 
 const SIDE_NAMES = ["A", "B"] as const;
 const PASS_BUDGET_BYTES = 16 * 2 ** 20;

@@ -1,5 +1,5 @@
 // The sink that reduces each value to its digest, in whichever form the value arrives.
-import { sum } from "../../admin/text/numbers.ts";
+import { sum } from "../../base/numbers.ts";
 import type { KeySink, PieceSink, PiecesType, SourceKey } from "../model.ts";
 import type { ValueDigest } from "./model.ts";
 import type { PayloadDigester } from "./payloads.ts";

@@ -2,6 +2,8 @@
 // result does not depend on the payload's encoding.
 import * as abi from "../../../assembly/abi.ts";
 import { RDB_PAYLOAD_FOOTER, RDB_TYPE_MODULE } from "../../../assembly/rdb/format.ts";
+import { bytesOf } from "../../base/byte-text.ts";
+import { joinBytes } from "../../base/copies.ts";
 import { OperatorError } from "../../client/errors.ts";
 import { ReplyArena } from "../../engine/arena.ts";
 import { type EngineCommand, engine } from "../../engine/exports.ts";
@@ -13,8 +15,6 @@ import { RequestArena } from "../../engine/request-memory.ts";
 import { randomFraction, randomWords } from "../../io/random.ts";
 import { keyText } from "../../rdb/errors.ts";
 import { payloadVersion } from "../../rdb/payload.ts";
-import { bytesOf } from "../../resp/byte-text.ts";
-import { joinBytes } from "../../resp/copies.ts";
 import { OUT_OF_MEMORY } from "../../resp/errors.ts";
 import { RespCursor } from "../resp-cursor.ts";
 import { CollectionDigester, type CollectionType } from "./collections.ts";

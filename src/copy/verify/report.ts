@@ -1,8 +1,8 @@
 // Presents the outcome of `verify`, as a report for `--json` and as text.
-import { quoteIfNeeded } from "../../resp/words.ts";
-import { count, indexCountText, librariesText, sum } from "../../admin/text/numbers.ts";
-import { escapeBytes } from "../../admin/text/key-text.ts";
-import { columns } from "../../admin/text/table.ts";
+import { escapeBytes } from "../../base/key-text.ts";
+import { count, indexCountText, librariesText, sum } from "../../base/numbers.ts";
+import { columns } from "../../base/table.ts";
+import { quoteIfNeeded } from "../../base/words.ts";
 import { type Skipped, skippedLines } from "../omissions.ts";
 import { MARKER_NAME } from "../target/marker.ts";
 import type {

@@ -2,10 +2,10 @@
 // and pending entries. The digest leaves out what a correct copy need not preserve: the times of deliveries, the counters
 // that older RDB versions lack, the layout of the nodes, and consumers without pending entries, which not every server
 // replicates. It includes counters from 2^53 up, which no old RDB version explains and a copy can round.
+import { bytesOf } from "../../base/byte-text.ts";
 import { bulkOf, fieldOf, itemsOf, textOf } from "../../client/replies.ts";
 import { type EngineCommand, engine } from "../../engine/exports.ts";
 import type { Word } from "../../engine/inner.ts";
-import { bytesOf } from "../../resp/byte-text.ts";
 import { type RawReply, ReplyReader } from "../../resp/reply-reader.ts";
 import { RespCursor } from "../resp-cursor.ts";
 import { Digest } from "./digest.ts";

@@ -1,6 +1,6 @@
 // Computes the digest of a string, whole or in pieces. A HyperLogLog counts by its registers, because Redis's PFCOUNT
 // updates its cached cardinality, and `hll-sparse-max-bytes` decides its encoding. See assembly/hyperloglog/format.ts.
-import { bytesOf } from "../../resp/byte-text.ts";
+import { bytesOf } from "../../base/byte-text.ts";
 import { Digest } from "./digest.ts";
 import type { ValueDigest } from "./model.ts";
 

@@ -1,16 +1,16 @@
 // Starts the nodes of an embedded cluster (a cluster that runs in the caller's process). All nodes are
 // constructed before the first node starts. The nodes of a new cluster get generated nodes.conf files that
 // already list all nodes and slots, so they need no CLUSTER MEET.
-import { absolute, exists, isVersionOf, listDirectory, remove, replaceFile } from "../../io/disk.ts";
-import { randomFraction } from "../../io/random.ts";
 import { BUS_OFFSET } from "../../cluster/options.ts";
+import type { Config } from "../../config/config.ts";
 import { withMemoryAdvice } from "../../config/start.ts";
 import { dropSpareMemories, prepareMemories } from "../../engine/instances.ts";
-import { reachableHost } from "../../launch/node-address.ts";
-import { newNodesConfs } from "../../launch/new-cluster.ts";
+import { absolute, exists, isVersionOf, listDirectory, remove, replaceFile } from "../../io/disk.ts";
+import { randomFraction } from "../../io/random.ts";
 import { listenOnAll } from "../../io/serving/listen.ts";
-import type { Config } from "../../config/config.ts";
 import { PortInUseError } from "../../io/serving/start-error.ts";
+import { newNodesConfs } from "../../local-cluster/new-cluster.ts";
+import { reachableHost } from "../../local-cluster/node-address.ts";
 import type { Node } from "../../server/node.ts";
 import type { ClusterOptions, Directives } from "../api.ts";
 import { configOf } from "./node-config.ts";

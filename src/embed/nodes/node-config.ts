@@ -1,4 +1,5 @@
 // Converts the library's option `config` to the configuration of a node.
+import { fromUnicode } from "../../base/byte-text.ts";
 import { Config } from "../../config/config.ts";
 import { type Line, throwConfigError } from "../../config/lines.ts";
 import { applyLines, type LineListener } from "../../config/parse.ts";
@@ -6,7 +7,6 @@ import { withStartError } from "../../config/start.ts";
 import { readByteText } from "../../io/disk.ts";
 import { expand } from "../../io/glob.ts";
 import { StartError } from "../../io/serving/start-error.ts";
-import { fromUnicode } from "../../resp/byte-text.ts";
 import type { AclUsers, Directives, DirectiveValue } from "../api.ts";
 import { wordsOf } from "../validation/common-options.ts";
 import { warn } from "../validation/warnings.ts";

@@ -1,21 +1,21 @@
 // Configures and starts one embedded node (a node that runs in the caller's process). By default, the node
 // listens on a free port.
-import { absolute, makeDirectory, makeTemporaryDirectory, pathAndReasonOf } from "../../io/disk.ts";
-import { fromUnicode } from "../../resp/byte-text.ts";
-import { impliedSourceAddress, reachableHost } from "../../launch/node-address.ts";
 import { defaultLogin, isAccepted } from "../../admin/users/login.ts";
+import { fromUnicode } from "../../base/byte-text.ts";
 import type { Config } from "../../config/config.ts";
-import { StartError } from "../../io/serving/start-error.ts";
 import { configure, withStartError } from "../../config/start.ts";
+import { absolute, makeDirectory, makeTemporaryDirectory, pathAndReasonOf } from "../../io/disk.ts";
+import { StartError } from "../../io/serving/start-error.ts";
+import { impliedSourceAddress, reachableHost } from "../../local-cluster/node-address.ts";
 import { Node } from "../../server/node.ts";
 import type { ServerOptions } from "../api.ts";
+import { warn } from "../validation/warnings.ts";
 import { resumeClock } from "./clock.ts";
 import type { Interception } from "./interception.ts";
 import { configOf } from "./node-config.ts";
 import { EmbeddedNode } from "./node.ts";
 import { LOWEST_PORT, type PortClaim, withFreePort } from "./ports.ts";
 import { EmbeddedTls } from "./tls.ts";
-import { warn } from "../validation/warnings.ts";
 
 /** The options that all nodes of a handle share. */
 export interface SharedOptions extends Pick<ServerOptions, "config" | "users" | "onCrash"> {

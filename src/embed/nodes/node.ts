@@ -5,36 +5,36 @@
 // - `kill` acts like SIGKILL. The node can restart.
 // - `stop` acts like SHUTDOWN. The node can restart.
 // - `stopPermanently` saves without waiting for replicas, and releases the ports. The node cannot restart.
+import { credentialsOf, type Login } from "../../admin/users/login.ts";
+import { fromUnicode, toUnicode } from "../../base/byte-text.ts";
+import type { Target } from "../../client/resp-client.ts";
 import { Sequence, untilSoon } from "../../io/clock.ts";
 import { exists, makeDirectory, removeDirectory } from "../../io/disk.ts";
 import type { FaultDomain } from "../../io/fault-domain.ts";
+import { removeUntilUsed } from "../../io/files/on-demand-directory.ts";
+import { canonicalHost, table } from "../../io/intercept/routes.ts";
+import { writeBatch } from "../../io/output/write-batch.ts";
 import { printError } from "../../io/process.ts";
 import { runtimeName } from "../../io/runtime.ts";
 import { formatAddress } from "../../io/serving/addresses.ts";
 import { StartError } from "../../io/serving/start-error.ts";
 import { socketsReleased } from "../../io/sockets.ts";
-import { writeBatch } from "../../io/output/write-batch.ts";
-import { reachableHost } from "../../launch/node-address.ts";
-import { credentialsOf, type Login } from "../../admin/users/login.ts";
-import type { Target } from "../../client/resp-client.ts";
-import { removeUntilUsed } from "../../io/files/on-demand-directory.ts";
-import { canonicalHost, table } from "../../io/intercept/routes.ts";
 import { keepAliveUntil } from "../../io/time/keep-alive.ts";
-import { fromUnicode, toUnicode } from "../../resp/byte-text.ts";
 import { pollUntil } from "../../io/time/polling.ts";
 import { scheduleMicrotask } from "../../io/time/tasks.ts";
+import { reachableHost } from "../../local-cluster/node-address.ts";
 import type { Cluster } from "../../server/cluster/cluster.ts";
 import { logStartupError } from "../../server/lifecycle/startup-errors.ts";
 import type { Node } from "../../server/node.ts";
 import type { Directives, OnCrash } from "../api.ts";
 import type { ClientAccess } from "../client-options.ts";
-import type { Interception } from "./interception.ts";
-import type { EmbeddedTls } from "./tls.ts";
 import { resumeClock, trackNode, trackStop } from "./clock.ts";
-import { saveAtExit } from "./exit-save.ts";
 import { DataFiles } from "./data-files.ts";
+import { saveAtExit } from "./exit-save.ts";
+import type { Interception } from "./interception.ts";
 import { librariesOf } from "./node-reset.ts";
 import type { PortClaim } from "./ports.ts";
+import type { EmbeddedTls } from "./tls.ts";
 import { libraryLogin } from "./users.ts";
 
 /** Interval for polling whether a shutdown has finished. */

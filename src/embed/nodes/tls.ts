@@ -1,12 +1,12 @@
 // Implements the `tls` option: the throwaway certificates that the nodes of one handle share.
+import { directoryOf, exists, readText } from "../../io/disk.ts";
+import { type DevCertificates, writeDevCertificates } from "../../io/tls/dev-certificates.ts";
 import {
   certificateDirectives,
   listenerDirectives,
   type LocalCertificates,
   provideCertificates,
-} from "../../launch/local-tls.ts";
-import { directoryOf, exists, readText } from "../../io/disk.ts";
-import { type DevCertificates, writeDevCertificates } from "../../io/tls/dev-certificates.ts";
+} from "../../local-cluster/local-tls.ts";
 import type { Directives, TlsAccess } from "../api.ts";
 
 /** Directives that conflict with `tls: true`. */

@@ -4,10 +4,10 @@ import { RuleError } from "../../acl/rule-error.ts";
 import { DEFAULT_USER, type Users } from "../../acl/users.ts";
 import { environment } from "../../admin/users/definitions.ts";
 import { configuredPeerLogin, defaultLogin, isAccepted, type Login } from "../../admin/users/login.ts";
+import { fromUnicode, toUnicode } from "../../base/byte-text.ts";
 import type { Config } from "../../config/config.ts";
 import type { Line } from "../../config/lines.ts";
 import { randomHex } from "../../io/random.ts";
-import { fromUnicode, toUnicode } from "../../resp/byte-text.ts";
 import type { AclUsers, Directives } from "../api.ts";
 import { ArgumentError, typeOf } from "../validation/values.ts";
 

@@ -1,11 +1,11 @@
 // The file open-server.json, which contains the URL and the settings of the latest server. Only the owner of the
 // directory's lock writes it.
+import { fromUnicode, toUnicode } from "../../base/byte-text.ts";
 import type { Target } from "../../client/resp-client.ts";
 import { attempt, exists, readBeforeRewrite, refuseSpecialFile } from "../../io/disk.ts";
 import { fs } from "../../io/files/file-system.ts";
 import { updatePrivateFile } from "../../io/files/private-file.ts";
 import { StartError } from "../../io/serving/start-error.ts";
-import { fromUnicode, toUnicode } from "../../resp/byte-text.ts";
 import { recordPathOf } from "../../server/base/opened-directory.ts";
 
 export const HOST = "127.0.0.1";

@@ -1,10 +1,10 @@
 // What clients have changed with CONFIG SET, ACL and SCRIPT LOAD. The record passes these changes from one server to
 // the next, as long as a process has the directory open.
 import { formatUserLine, parseAclFile } from "../../acl/acl-file.ts";
+import { bytesOf, byteText } from "../../base/byte-text.ts";
 import type { Config } from "../../config/config.ts";
 import { findDirective, type Name } from "../../config/directives.ts";
 import { StartError } from "../../io/serving/start-error.ts";
-import { bytesOf, byteText } from "../../resp/byte-text.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import type { Node } from "../../server/node.ts";
 import type { RunTimeChanges } from "./record.ts";

@@ -1,10 +1,10 @@
 // Disconnects the clients of a node that stops in an orderly way. A client gets the reply to each request that has
 // run, so it can send the other requests to the next server.
+import { bytesOf } from "../../base/byte-text.ts";
 import { steadyMs } from "../../io/clock.ts";
 import { ownTcpPorts } from "../../io/own-ports.ts";
 import { pollUntil } from "../../io/time/polling.ts";
 import { CHUNK_BYTES } from "../../io/transport/connection.ts";
-import { bytesOf } from "../../resp/byte-text.ts";
 import { NEEDS_NO_HANDOVER } from "../../server/base/gates.ts";
 import type { ClientConnection } from "../../server/connections/client.ts";
 import type { Node } from "../../server/node.ts";

@@ -1,12 +1,12 @@
 // Runs a request without keys on a cluster. The command's tips decide whether it runs on all nodes, on all masters
 // or on one master.
-import { bitmapsEqual, countSlots, emptyBitmap, slotRanges, unionOf } from "../../cluster/bus/slot-bitmap.ts";
+import { byteText } from "../../base/byte-text.ts";
+import { bitmapsEqual, countSlots, emptyBitmap, slotRanges, unionOf } from "../../base/slot-bitmap.ts";
 import { isReplica } from "../../cluster/node.ts";
 import { coversKeyspace } from "../../commands/row.ts";
 import type { Row } from "../../commands/table.ts";
 import { monotonicMs, pause } from "../../io/clock.ts";
 import { type FanOut, fanOutOf, isAdditive } from "../../proxy/routing/tips.ts";
-import { byteText } from "../../resp/byte-text.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import { INVALID_CURSOR, repeatedKey, SLOTS_KEEP_MOVING } from "../../resp/errors.ts";
 import type { CommandReply } from "../api.ts";

@@ -1,6 +1,6 @@
 // Decodes and merges the RESP2 replies of `command()`. Unlike ReplyReader, the decoder loses no bytes and no digits.
+import { byteText, toUnicode } from "../../base/byte-text.ts";
 import { type Merge, Merger } from "../../proxy/routing/merge.ts";
-import { byteText, toUnicode } from "../../resp/byte-text.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import type { CommandReply } from "../api.ts";
 

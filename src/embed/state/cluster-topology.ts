@@ -1,5 +1,5 @@
 // The topology of an embedded cluster. A reset restarts the nodes with their initial nodes.conf.
-import { bitmapOf, isSubset, slotRanges, slotsIn } from "../../cluster/bus/slot-bitmap.ts";
+import { bitmapOf, isSubset, slotRanges, slotsIn } from "../../base/slot-bitmap.ts";
 import { isReplica } from "../../cluster/node.ts";
 import { removeDirectory } from "../../io/disk.ts";
 import type { SlotRange } from "../api.ts";

@@ -3,7 +3,7 @@
 // counts as the contents of its slot.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import { RDB_VERSION } from "../../../assembly/rdb/format.ts";
-import { slotsIn } from "../../cluster/bus/slot-bitmap.ts";
+import { slotsIn } from "../../base/slot-bitmap.ts";
 import type { Rdb } from "../../engine/rdb.ts";
 import { codecOf } from "../../rdb/keyspace-sink.ts";
 import { RdbReader } from "../../rdb/reader.ts";

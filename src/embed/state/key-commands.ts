@@ -1,8 +1,8 @@
 // The commands that create the keys of a snapshot, for replicas and the AOF. Deriving them costs several times as much
 // as loading the keys, and a test suite restores the same snapshot after every test, so they are cached.
+import { joinBytes } from "../../base/copies.ts";
 import { RequestSink } from "../../rdb/as-requests.ts";
 import { KeyspaceSink } from "../../rdb/keyspace-sink.ts";
-import { joinBytes } from "../../resp/copies.ts";
 import type { Node } from "../../server/node.ts";
 import type { SlotRange } from "../api.ts";
 import type { Dataset } from "./dataset.ts";

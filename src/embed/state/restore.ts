@@ -2,19 +2,19 @@
 // keys of all nodes change in one synchronous step, so no client can see a mixture of two states.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import { countSlots } from "../../admin/node-view.ts";
-import { bitmapOf, hasSlot, slotsIn } from "../../cluster/bus/slot-bitmap.ts";
+import { bitmapOf, hasSlot, slotsIn } from "../../base/slot-bitmap.ts";
 import { processMs } from "../../io/clock.ts";
 import { reasonOf } from "../../io/reason.ts";
 import { pollUntil } from "../../io/time/polling.ts";
-import { PINNED_DIRECTIVE } from "../../launch/pinned-marker.ts";
+import { PINNED_DIRECTIVE } from "../../local-cluster/pinned-marker.ts";
 import { inDomain, restoreUsers } from "../nodes/node-reset.ts";
 import type { EmbeddedNode } from "../nodes/node.ts";
 import { createCatchUpCheck, untilMet, READY_TIMEOUT_MS } from "../nodes/readiness.ts";
+import { IndexReplacement } from "./indexes.ts";
 import { persistData, replaceData } from "./replace-data.ts";
 import { applySettings, type Setup, transferSetup } from "./setup.ts";
 import { byKeyspace, type SavedKeyspace, type SavedState } from "./snapshot.ts";
 import type { EmbeddedShard, Topology } from "./topology.ts";
-import { IndexReplacement } from "./indexes.ts";
 
 /** How long a restore waits for replicas that do not belong to the handle. Such a replica may be paused. */
 const FOREIGN_REPLICAS_WAIT = { intervalMs: 5, timeoutMs: 10_000, clock: processMs };

@@ -1,8 +1,8 @@
 // The topology of a Sentinel set. A reset restarts the servers in their initial roles, and then the sentinels with
 // the configuration files that they had saved when the set became ready.
 import { ALL_SLOTS } from "../../admin/node-view.ts";
+import { bytesOf } from "../../base/byte-text.ts";
 import { readByteText, replaceFile } from "../../io/disk.ts";
-import { bytesOf } from "../../resp/byte-text.ts";
 import { writeLines } from "../../sentinel/configuration.ts";
 import type { Master } from "../../sentinel/instance.ts";
 import { isConnected } from "../../sentinel/link.ts";

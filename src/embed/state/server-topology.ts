@@ -1,6 +1,6 @@
 // The topology of a single server: its master if it is a replica, and in cluster mode its slots and peers.
 import { ALL_SLOTS } from "../../admin/node-view.ts";
-import { slotRanges } from "../../cluster/bus/slot-bitmap.ts";
+import { slotRanges } from "../../base/slot-bitmap.ts";
 import { Conditions } from "../conditions.ts";
 import type { EmbeddedNode } from "../nodes/node.ts";
 import type { UnmetCondition } from "../nodes/readiness.ts";

@@ -1,6 +1,6 @@
 // Reads the hits of a query from the engine. assembly/search/query/ranking.ts describes a hit.
 import { SEARCH_TEXT_FLAG } from "../../../assembly/abi.ts";
-import { byteText } from "../../resp/byte-text.ts";
+import { byteText } from "../../base/byte-text.ts";
 import type { Memory } from "../memory.ts";
 import { MAX_RESULT_BYTES, RESULTS_TOO_LARGE, SEARCH_TIMED_OUT } from "./errors.ts";
 import type { Hit, Query, SortValue } from "./model.ts";

@@ -1,6 +1,6 @@
 // Tests keys against the patterns of a `Visibility`, as the engine does for a query.
-import { bytesOf } from "../../resp/byte-text.ts";
-import { Glob } from "../../resp/glob.ts";
+import { bytesOf } from "../../base/byte-text.ts";
+import { Glob } from "../../base/glob.ts";
 
 /** Returns a function that is true for a key that matches one of the patterns. */
 export function keyMatcher(patterns: readonly string[] | undefined): (key: string) => boolean {

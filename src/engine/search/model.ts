@@ -1,5 +1,5 @@
 // What the engine's search indexes store, and what they can be asked. Keys, terms, tags and patterns are byte
-// strings (resp/byte-text.ts). A field is identified by its position in the schema.
+// strings (base/byte-text.ts). A field is identified by its position in the schema.
 import {
   SCORER_BM25,
   SCORER_BM25STD,

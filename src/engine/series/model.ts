@@ -1,4 +1,4 @@
-// The types of the time series commands. Keys and labels are byte strings (resp/byte-text.ts).
+// The types of the time series commands. Keys and labels are byte strings (base/byte-text.ts).
 
 /** The engine's number of an aggregator or a policy is its index plus one. */
 // prettier-ignore

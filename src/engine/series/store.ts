@@ -1,6 +1,6 @@
 // The time series of the selected database. Methods that allocate throw OUT_OF_MEMORY before they change anything.
 import { LOOKUP_NO_TOUCH, REFUSED_WITH_TEXT } from "../../../assembly/abi.ts";
-import { byteText, bytesOf } from "../../resp/byte-text.ts";
+import { byteText, bytesOf } from "../../base/byte-text.ts";
 import { OUT_OF_MEMORY, ReplyError } from "../../resp/errors.ts";
 import type { Slice } from "../../resp/reply.ts";
 import type { LookupMode } from "../keyspace/lookup-mode.ts";

@@ -1,6 +1,7 @@
 // The servers behind the HTTP API: one pool of the proxy, whose connections authenticate as each token's user.
 import { READ_ONLY_SCRIPT_ERROR } from "../../acl/read-only-client.ts";
 import { DEFAULT_USER } from "../../acl/users.ts";
+import { byteText } from "../../base/byte-text.ts";
 import { withLink } from "../../client/command-link.ts";
 import { isErrorReply, NodeReplyError } from "../../client/errors.ts";
 import { processMs } from "../../io/clock.ts";
@@ -12,7 +13,6 @@ import { Pool, waitUntilLocated } from "../../proxy/pool.ts";
 import type { ShardLink } from "../../proxy/upstream/link.ts";
 import { type ConnectionProfile, DEFAULT_PROFILE } from "../../proxy/upstream/profile.ts";
 import { errorText, isError, replyWithin, sendRequest } from "../../proxy/upstream/reply-collector.ts";
-import { byteText } from "../../resp/byte-text.ts";
 import { encodeRequest, type Part } from "../../resp/encode.ts";
 import { infoFields, releaseIn } from "../../resp/info-fields.ts";
 import { forCluster, forOneServer } from "./commands.ts";

@@ -1,4 +1,5 @@
 // Decides which commands the HTTP API accepts, and adapts the proxy's routes to it.
+import { lowerAscii } from "../../base/ascii.ts";
 import { flagBit } from "../../commands/flags.ts";
 import { type CommandTable, type Row, UNKNOWN, usesConnectionState } from "../../commands/table.ts";
 import type { ProxyCommands } from "../../proxy/commands.ts";
@@ -6,7 +7,6 @@ import { ANSWERED_BY_OWNER } from "../../proxy/pinned/commands.ts";
 import { forwardToFirstShard } from "../../proxy/sharded/commands.ts";
 import type { ShardedHandler } from "../../proxy/sharded/session.ts";
 import { mayMatchNotifications } from "../../proxy/upstream/pubsub/topic.ts";
-import { lowerAscii } from "../../resp/ascii.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import type { Words } from "./json-request.ts";
 

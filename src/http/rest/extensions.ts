@@ -1,6 +1,6 @@
 // The commands that the HTTP API implements itself: Upstash's additions.
-import { lowerAscii } from "../../resp/ascii.ts";
-import { textOrBytes, toUnicode } from "../../resp/byte-text.ts";
+import { lowerAscii } from "../../base/ascii.ts";
+import { textOrBytes, toUnicode } from "../../base/byte-text.ts";
 import { ReplyError, wrongArgumentCount } from "../../resp/errors.ts";
 import type { ReplyValue } from "../../resp/reply-reader.ts";
 import type { Words } from "./json-request.ts";

@@ -1,7 +1,7 @@
 // Builds the responses: for RESP replies in the format that the request's headers select, and for errors.
 import type { IncomingMessage, OutgoingHttpHeaders } from "node:http";
+import { fromUnicode } from "../../base/byte-text.ts";
 import { reasonOf } from "../../io/reason.ts";
-import { fromUnicode } from "../../resp/byte-text.ts";
 import { HttpError } from "../http-error.ts";
 import { repliesToJson } from "./json-reply.ts";
 

@@ -1,6 +1,6 @@
 // Converts RESP2 replies to JSON. Input and output are byte strings, so integers keep all their digits.
 import { Buffer } from "node:buffer";
-import { bytesOf, byteText, fromUnicode, toUnicode } from "../../resp/byte-text.ts";
+import { bytesOf, byteText, fromUnicode, toUnicode } from "../../base/byte-text.ts";
 
 /** `btoa` is faster only for short strings. */
 const SHORT_BYTES = 256;

@@ -2,7 +2,7 @@
 // deeply nested or overlong body before any limit applies. A decoded word takes many times its size in the body, so
 // a request with very many words leaves most of them there until they are sent.
 import { isUtf8 } from "node:buffer";
-import { bytesOf, fromUnicode, toUnicode } from "../../resp/byte-text.ts";
+import { bytesOf, fromUnicode, toUnicode } from "../../base/byte-text.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import { HttpError } from "../http-error.ts";
 

@@ -1,8 +1,8 @@
 // Runs scripts with Upstash's flag `allow-key-locking` on servers that refuse it. The flag only permits an
 // optimization, so it can be removed. That changes a script's SHA1, whereas clients use that of the original.
+import { lowerAscii } from "../../base/ascii.ts";
+import { bytesOf } from "../../base/byte-text.ts";
 import { digest } from "../../io/hash.ts";
-import { lowerAscii } from "../../resp/ascii.ts";
-import { bytesOf } from "../../resp/byte-text.ts";
 import type { Words } from "./json-request.ts";
 
 const FLAG = "allow-key-locking";

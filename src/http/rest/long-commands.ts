@@ -1,8 +1,8 @@
 // Runs the commands that have a tail (json-request.ts) without decoding all of their arguments at once.
+import { lowerAscii } from "../../base/ascii.ts";
+import { bytesOf } from "../../base/byte-text.ts";
 import { isPinnedIn } from "../../proxy/upstream/merged/master-infos.ts";
 import { StreamedRequest } from "../../proxy/upstream/streamed-request.ts";
-import { lowerAscii } from "../../resp/ascii.ts";
-import { bytesOf } from "../../resp/byte-text.ts";
 import { bulkBytes, writeAscii } from "../../resp/encode.ts";
 import { wrongArgumentCount } from "../../resp/errors.ts";
 import { GrowingBytes } from "../../resp/growing-bytes.ts";

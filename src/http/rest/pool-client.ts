@@ -1,6 +1,7 @@
 // A client of the proxy's pool inside this process. It receives its requests from an HTTP connection.
 
 import type { Socket } from "node:net";
+import { bytesOf, byteText } from "../../base/byte-text.ts";
 import type { ClientSocket } from "../../proxy/connection/client-socket.ts";
 import { ProxyClient } from "../../proxy/connection/client.ts";
 import type { Pool } from "../../proxy/pool.ts";
@@ -8,7 +9,6 @@ import { SessionSwitch } from "../../proxy/sessions.ts";
 import { type ShardLink, UnreachableError } from "../../proxy/upstream/link.ts";
 import { errorText, isError, sendRequest } from "../../proxy/upstream/reply-collector.ts";
 import type { StreamedRequest } from "../../proxy/upstream/streamed-request.ts";
-import { bytesOf, byteText } from "../../resp/byte-text.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import { HttpError } from "../http-error.ts";

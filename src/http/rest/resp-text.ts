@@ -1,5 +1,5 @@
 // RESP in byte strings, the form in which the HTTP API handles commands and replies.
-import { bytesOf, byteText } from "../../resp/byte-text.ts";
+import { bytesOf, byteText } from "../../base/byte-text.ts";
 import { ReplyReader, type ReplyValue } from "../../resp/reply-reader.ts";
 import type { Words } from "./json-request.ts";
 

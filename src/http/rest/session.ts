@@ -1,7 +1,7 @@
 // Serves the requests of one HTTP connection: authenticates each, and runs its commands or opens its stream.
 import type { IncomingMessage } from "node:http";
 import type { Socket } from "node:net";
-import { lowerAscii } from "../../resp/ascii.ts";
+import { lowerAscii } from "../../base/ascii.ts";
 import { HttpError } from "../http-error.ts";
 import type { Backend, LoginProfile } from "./backend.ts";
 import { readOnlyError, revealsKeyNames } from "./commands.ts";

@@ -1,5 +1,6 @@
 // Serves /subscribe, /psubscribe and /monitor as server-sent events. Each stream has its own connections, which
 // authenticate as the token's user, so a server's refusal concerns only that stream.
+import { fromUnicode, toUnicode } from "../../base/byte-text.ts";
 import { RespClient } from "../../client/resp-client.ts";
 import { processMs } from "../../io/clock.ts";
 import { reasonOf } from "../../io/reason.ts";
@@ -7,10 +8,9 @@ import type { Pool } from "../../proxy/pool.ts";
 import { NOT_A_MEMBER } from "../../proxy/upstream/cluster-identity.ts";
 import { shardError } from "../../proxy/upstream/destination.ts";
 import { PubSubHub } from "../../proxy/upstream/pubsub/hub.ts";
+import { VERBS } from "../../proxy/upstream/pubsub/subscriber-link.ts";
 import { bulksOf, errorText, isError } from "../../proxy/upstream/reply-collector.ts";
 import type { ProxyShard } from "../../proxy/upstream/shard.ts";
-import { VERBS } from "../../proxy/upstream/pubsub/subscriber-link.ts";
-import { fromUnicode, toUnicode } from "../../resp/byte-text.ts";
 import { HttpError } from "../http-error.ts";
 import type { HttpConnection } from "./connection.ts";
 import { QUERY_TIMEOUT_MS } from "./discovery.ts";

@@ -1,11 +1,11 @@
 // Maps tokens to logins. A token stands for a user name and a password, and works while the server accepts them.
 import { DEFAULT_USER } from "../../acl/users.ts";
+import { fromUnicode } from "../../base/byte-text.ts";
+import { errorReplyOf, shortReasonOf } from "../../client/errors.ts";
 import { processMs } from "../../io/clock.ts";
 import { digest } from "../../io/hash.ts";
 import { randomHex } from "../../io/random.ts";
-import { errorReplyOf, shortReasonOf } from "../../client/errors.ts";
 import { StartError } from "../../io/serving/start-error.ts";
-import { fromUnicode } from "../../resp/byte-text.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import type { Backend, LoginProfile } from "./backend.ts";
 import type { Credentials, TokenOptions } from "./options.ts";

@@ -1,6 +1,6 @@
 // Writes files that contain secrets.
 import { writeFileSync } from "node:fs";
-import { bytesOf } from "../../resp/byte-text.ts";
+import { bytesOf } from "../../base/byte-text.ts";
 import { attempt, exists, readByteText, remove, replaceFile } from "../disk.ts";
 
 /** Creates or replaces a file that only the current user can read. Throws DiskError. */

@@ -1,7 +1,7 @@
 // A buffer of output for several destinations. Consecutive bytes for one destination form a run. All runs of a
 // destination go out in one write, so a subscriber or a replica costs one system call, however many clients
 // have produced output for it.
-import { copyBytes } from "../../resp/copies.ts";
+import { copyBytes } from "../../base/copies.ts";
 
 /** The destination of buffered bytes, normally a connection. */
 export interface Outlet {

@@ -1,7 +1,7 @@
 // The output that a socket has not accepted yet. Bytes are copied into the queue, unless they are added with `borrow`.
-import { copyBytes } from "../../resp/copies.ts";
-import { type SocketMessage, socketMessage } from "./socket-message.ts";
+import { copyBytes } from "../../base/copies.ts";
 import type { RawSocket } from "../transport/transport.ts";
+import { type SocketMessage, socketMessage } from "./socket-message.ts";
 
 export interface ByteRange {
   readonly bytes: Uint8Array;

@@ -4,7 +4,7 @@
 //
 // A request may pause or close a later socket of its group. The input that was read ahead from that socket then
 // takes the path of a chunk from the runtime.
-import { copyBytes } from "../../resp/copies.ts";
+import { copyBytes } from "../../base/copies.ts";
 import { writeBatch } from "../output/write-batch.ts";
 import type { SocketSource } from "../transport/transport.ts";
 import type { SocketSet } from "./epoll.ts";

@@ -1,5 +1,5 @@
 // Minimal HTTP for the monitoring ports: one request per connection, of which only the first line is read.
-import { byteText } from "../../resp/byte-text.ts";
+import { byteText } from "../../base/byte-text.ts";
 import { after } from "../clock.ts";
 import { contained } from "../fault-domain.ts";
 import type { Connection, ConnectionHandler } from "../sockets.ts";

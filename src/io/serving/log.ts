@@ -1,10 +1,10 @@
 // A node's log, in Redis's format, logfmt or JSON. Lines go to standard output or are appended to `logfile`.
 import { devNull } from "node:os";
+import { printableLine } from "../../base/printable.ts";
 import type { LogLevel } from "../../cluster/events.ts";
 import { append } from "../disk.ts";
 import { print, processId } from "../process.ts";
 import { reasonOf } from "../reason.ts";
-import { printableLine } from "../../resp/printable.ts";
 
 const LEVELS = ["debug", "verbose", "notice", "warning", "nothing"] as const;
 const MARKS: Readonly<Record<LogLevel, string>> = { debug: ".", verbose: "-", notice: "*", warning: "#" };

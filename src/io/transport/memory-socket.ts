@@ -1,7 +1,7 @@
 // One end of an in-memory connection. Like a TCP socket, it has a bounded receive buffer, closes each direction
 // separately, and never calls an event handler from inside one of its methods.
 import { Buffer } from "node:buffer";
-import { plainBytes } from "../../resp/copies.ts";
+import { plainBytes } from "../../base/copies.ts";
 import { scheduleTask } from "../time/tasks.ts";
 import type { RawSocket, SocketEvents, UrlLogin } from "./transport.ts";
 

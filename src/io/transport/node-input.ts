@@ -2,7 +2,7 @@
 // read. V8 starts a full garbage collection after every 64 MB of such buffers, which costs several times more
 // than receiving the bytes.
 import type { Socket } from "node:net";
-import { copyBytes } from "../../resp/copies.ts";
+import { copyBytes } from "../../base/copies.ts";
 import { canUseTrick } from "../runtime-tricks.ts";
 import { builtin } from "../runtime.ts";
 import type { BorrowedInput } from "./transport.ts";

@@ -5,7 +5,7 @@
 import { Buffer } from "node:buffer";
 import { readSync } from "node:fs";
 import type { ListenOptions, NetConnectOpts, Socket } from "node:net";
-import { plainBytes } from "../../resp/copies.ts";
+import { plainBytes } from "../../base/copies.ts";
 import { untilSoon } from "../clock.ts";
 import { libc } from "../native.ts";
 import { codeOf } from "../reason.ts";

@@ -1,12 +1,12 @@
 // The pool that gives a cluster one address. A host writes its fields to a file. The library reads them directly, so
 // that it needs no YAML parser.
 import type { UserDefinitions } from "../../acl/users.ts";
+import { textOrBytes } from "../../base/byte-text.ts";
 import { type Address, addressText } from "../../client/address.ts";
 import type { Config } from "../../config/config.ts";
 import { tlsSettingsOf } from "../../config/tls.ts";
 import { StartError } from "../../io/serving/start-error.ts";
 import type { TlsSettings } from "../../io/tls/settings.ts";
-import { textOrBytes } from "../../resp/byte-text.ts";
 import { type Field, PoolFields } from "./pool-fields.ts";
 import { PoolReader } from "./pool-reader.ts";
 import type { PoolSettings } from "./pool-settings.ts";

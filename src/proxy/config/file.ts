@@ -1,12 +1,12 @@
 // Reads the proxy's YAML file from disk, with the same tolerance for encodings and line ends as redis.conf.
+import { toUnicode } from "../../base/byte-text.ts";
+import { describeInvisibleMargin, describeLookalike } from "../../base/lookalikes.ts";
 import { readByteText } from "../../io/disk.ts";
 import { printWarning } from "../../io/process.ts";
-import { toUnicode } from "../../resp/byte-text.ts";
+import { StartError } from "../../io/serving/start-error.ts";
 import { decodeFile } from "../../resp/file-encoding.ts";
-import { describeInvisibleMargin, describeLookalike } from "../../resp/lookalikes.ts";
 import type { SettingsSource } from "./pool-fields.ts";
 import { type PoolSettings, readSettings } from "./settings.ts";
-import { StartError } from "../../io/serving/start-error.ts";
 
 const TRAILING_COMMENT = /(?:^|[ \t])#.*/s;
 

@@ -1,8 +1,8 @@
 // Validates the fields of one pool, and converts them to its settings.
 import type { UserDefinitions } from "../../acl/users.ts";
+import { fromUnicode } from "../../base/byte-text.ts";
 import type { Address } from "../../client/address.ts";
 import { runtimeName } from "../../io/runtime.ts";
-import { fromUnicode } from "../../resp/byte-text.ts";
 import { DISTRIBUTIONS, MAX_TOTAL_WEIGHT } from "../routing/distribution.ts";
 import { HASH_NAMES } from "../routing/hashes.ts";
 import type { PoolFields } from "./pool-fields.ts";

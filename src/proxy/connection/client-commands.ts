@@ -1,4 +1,5 @@
 // Implements the CLIENT subcommands, for the clients of one pool in this process.
+import { bytesOf } from "../../base/byte-text.ts";
 import {
   type FilterableClients,
   killClients,
@@ -8,7 +9,6 @@ import { libraryFields } from "../../commands/connection/client-line.ts";
 import { setClientName, setLibraryInfo } from "../../commands/connection/clients.ts";
 import type { Args } from "../../engine/args.ts";
 import { steadyMs } from "../../io/clock.ts";
-import { bytesOf } from "../../resp/byte-text.ts";
 import type { Reply } from "../../resp/reply.ts";
 import type { ProxyClient } from "./client.ts";
 

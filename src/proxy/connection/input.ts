@@ -1,5 +1,5 @@
 // A client's undecoded input. Nearly all chunks end with a complete request, and are decoded without copying.
-import { joinBytes } from "../../resp/copies.ts";
+import { joinBytes } from "../../base/copies.ts";
 import type { Decoder } from "../../resp/decoder.ts";
 import type { RequestTable } from "../routing/request-table.ts";
 

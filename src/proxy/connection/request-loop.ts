@@ -1,4 +1,5 @@
 // Decodes a client's requests, and decides when the next one runs.
+import { invariant } from "../../base/invariant.ts";
 import { Args } from "../../engine/args.ts";
 import { contained } from "../../io/fault-domain.ts";
 import { Decoder, MALFORMED, REQUEST } from "../../resp/decoder.ts";
@@ -8,7 +9,6 @@ import { type RequestTable, wordsOf } from "../routing/request-table.ts";
 import { Backpressure, BACKPRESSURE_BYTES } from "./backpressure.ts";
 import type { ClientSocket } from "./client-socket.ts";
 import { ProxyInput } from "./input.ts";
-import { invariant } from "../../resp/invariant.ts";
 import type { PendingReply, ReplyQueue } from "./reply-queue.ts";
 
 /** While no request may run, reading from the socket pauses at this many undecoded bytes. */

@@ -1,7 +1,7 @@
 // The channels and patterns to which a client has subscribed.
+import { invariant } from "../../base/invariant.ts";
 import type { Args } from "../../engine/args.ts";
 import { noSubscriptions, TOPIC_KINDS, type TopicKind, VERBS } from "../upstream/pubsub/subscriber-link.ts";
-import { invariant } from "../../resp/invariant.ts";
 import type { Session } from "./session.ts";
 
 export const SUBSCRIPTION_COMMANDS: ReadonlySet<string> = new Set(TOPIC_KINDS.flatMap((kind) => VERBS[kind]));

@@ -1,10 +1,10 @@
 // Blocking commands on a pinned database, and CLIENT UNBLOCK. A redirected command continues on the new owner.
+import { byteText } from "../../base/byte-text.ts";
 import type { UnblockReason } from "../../commands/connection/clients.ts";
 import { NO_SUCH_SERIES } from "../../commands/series/words.ts";
 import type { Row } from "../../commands/table.ts";
 import type { Args } from "../../engine/args.ts";
 import { monotonicMs, pause } from "../../io/clock.ts";
-import { byteText } from "../../resp/byte-text.ts";
 import { encodeRequest, type Part } from "../../resp/encode.ts";
 import { ReplyError, ROLE_CHANGED } from "../../resp/errors.ts";
 import { readReply } from "../../resp/reply-reader.ts";

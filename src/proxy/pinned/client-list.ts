@@ -1,5 +1,6 @@
 // CLIENT LIST, KILL and UNBLOCK on a pinned database. They cover the clients of all proxies that serve the database, so
 // each proxy has the same list. The filters run here, on the lines that the other proxies send.
+import { bytesOf } from "../../base/byte-text.ts";
 import {
   type FilterableClient,
   type FilterableClients,
@@ -9,7 +10,6 @@ import {
 import { readUnblock } from "../../commands/connection/clients.ts";
 import type { Args } from "../../engine/args.ts";
 import { monotonicMs, steadyMs } from "../../io/clock.ts";
-import { bytesOf } from "../../resp/byte-text.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";

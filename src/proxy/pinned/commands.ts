@@ -1,8 +1,8 @@
 // Decides how the proxy handles each command on a pinned database. The owner answers, unless the command concerns the
 // client's connection, administers a node or crosses shards.
+import { byteText } from "../../base/byte-text.ts";
 import type { Row } from "../../commands/table.ts";
 import type { Args } from "../../engine/args.ts";
-import { byteText } from "../../resp/byte-text.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import { SYNTAX } from "../../resp/errors.ts";
 import type { Writer } from "../connection/client-commands.ts";

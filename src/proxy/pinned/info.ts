@@ -1,6 +1,6 @@
 // Implements INFO, ROLE and CONFIG GET on a pinned database. The owner answers, and the proxy replaces the parts that would
 // show a cluster node.
-import { bytesOf, byteText } from "../../resp/byte-text.ts";
+import { bytesOf, byteText } from "../../base/byte-text.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import {
   type Field,

@@ -3,13 +3,13 @@
 // hands the state over or fails. docs/contributors/proxy.md describes the handover.
 import { READ_ONLY_CLIENT_NAME } from "../../acl/read-only-client.ts";
 import { formatScriptUser, isConfined, SCRIPT_USER_ATTRIBUTE } from "../../acl/script-user.ts";
+import { bytesOf } from "../../base/byte-text.ts";
+import { invariant } from "../../base/invariant.ts";
 import { reasonOf } from "../../io/reason.ts";
 import { openSockets } from "../../io/sockets.ts";
 import { MOVED_PUSH, RESUME_ATTRIBUTE } from "../../resp/bound-connection.ts";
-import { bytesOf } from "../../resp/byte-text.ts";
 import { ReplyError, ROLE_CHANGED, TOO_MANY_CLIENTS } from "../../resp/errors.ts";
 import type { ProxyClient } from "../connection/client.ts";
-import { invariant } from "../../resp/invariant.ts";
 import type { PushListener, ShardLink } from "../upstream/link.ts";
 import type { ConnectionProfile } from "../upstream/profile.ts";
 import { bulksOf } from "../upstream/reply-collector.ts";

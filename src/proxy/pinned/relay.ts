@@ -1,5 +1,6 @@
 // The link through which a proxy and the other proxies of a pinned database ask each other about their clients. The
 // database's owner passes the messages on (server/cluster/bound/relay.ts).
+import { bytesOf } from "../../base/byte-text.ts";
 import { monotonicMs, pause, waitAtMost } from "../../io/clock.ts";
 import { contained } from "../../io/fault-domain.ts";
 import {
@@ -8,7 +9,6 @@ import {
   RELAY_PUSH,
   RELAY_SILENCE_MS,
 } from "../../resp/bound-connection.ts";
-import { bytesOf } from "../../resp/byte-text.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import type { SessionPool } from "../sharded/router.ts";

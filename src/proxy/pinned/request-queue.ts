@@ -1,6 +1,7 @@
 // Sends one client's requests to the owner of its pinned database, in order. All requests in flight use one link.
 // A request that has certainly not run is repeated until a node accepts it. If an outcome is unknown, the client is
 // disconnected, as by the crash of a single server: libraries recover from that, but often not from an error reply.
+import { invariant } from "../../base/invariant.ts";
 import { after, monotonicMs, steadyMs, type Timer } from "../../io/clock.ts";
 import { contained } from "../../io/fault-domain.ts";
 import { IN_SCRIPT, ORDER_ATTRIBUTE } from "../../resp/bound-connection.ts";
@@ -15,7 +16,6 @@ import {
 } from "../../resp/errors.ts";
 import type { PoolSettings } from "../config/settings.ts";
 import type { ProxyClient } from "../connection/client.ts";
-import { invariant } from "../../resp/invariant.ts";
 import type { ShardLink } from "../upstream/link.ts";
 import { ignoreReply } from "../upstream/reply-collector.ts";
 import type { Owner } from "./owner.ts";

@@ -1,6 +1,6 @@
 // A request on a pinned database. It keeps its bytes until the reply begins, because a node may reject it.
+import { joinBytes } from "../../base/copies.ts";
 import { SCRIPT_ERROR_MARK } from "../../resp/bound-connection.ts";
-import { joinBytes } from "../../resp/copies.ts";
 import { ReplyError, ROLE_CHANGED } from "../../resp/errors.ts";
 import type { ShardLink } from "../upstream/link.ts";
 import { errorBytes, errorText, ignoreReply, type ReplyReceiver } from "../upstream/reply-collector.ts";

@@ -1,8 +1,8 @@
 // Tracks a client's keys on the owner of a pinned database. With RESP3, the client's own link also carries the
 // invalidations. With RESP2, the owner redirects them to a second link, the feed. If a link is lost or the owner
 // changes, the proxy invalidates the whole cache and enables tracking again.
+import { bytesOf, byteText } from "../../base/byte-text.ts";
 import type { TrackingState } from "../../commands/tracking.ts";
-import { bytesOf, byteText } from "../../resp/byte-text.ts";
 import { encodeRequest, type Part } from "../../resp/encode.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import type { ProxyClient } from "../connection/client.ts";

@@ -1,8 +1,8 @@
 // Implements WAIT and WAITAOF on a pinned database. The client's writes use a shared connection, which must not
 // block. The proxy therefore waits on the client's own connection for everything that the owner has logged so far.
 // That count is valid only if the owner has the client's writes.
+import { bytesOf } from "../../base/byte-text.ts";
 import { MAX_TERMS, TERMS_ATTRIBUTE } from "../../resp/bound-connection.ts";
-import { bytesOf } from "../../resp/byte-text.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import type { ShardLink } from "../upstream/link.ts";
 import { bulksOf, isError, ReplyCollector, type ReplyReceiver } from "../upstream/reply-collector.ts";

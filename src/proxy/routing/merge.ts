@@ -1,8 +1,8 @@
 // Merges the RESP replies of several shards into one reply for the proxy's client. Each shard answers one
 // part (a sub-request) of the client's request. An error from any shard is normally the result.
-import { ReplyScanner } from "../../resp/reply-scanner.ts";
+import { copyBytes } from "../../base/copies.ts";
 import { readReply } from "../../resp/reply-reader.ts";
-import { copyBytes } from "../../resp/copies.ts";
+import { ReplyScanner } from "../../resp/reply-scanner.ts";
 import { releaseBuffer, acquireBuffer } from "./buffer-pool.ts";
 import type { Parts } from "./split.ts";
 

@@ -1,7 +1,7 @@
 // Splits a multi-key request, such as MGET or MSET, into parts: one sub-request per destination shard or
 // slot. Each part contains the command name, that destination's keys with their arguments, and the options.
-import { bytesOf } from "../../resp/byte-text.ts";
-import { copyBytes } from "../../resp/copies.ts";
+import { bytesOf } from "../../base/byte-text.ts";
+import { copyBytes } from "../../base/copies.ts";
 import { head, headerLength } from "../../resp/encode.ts";
 import { GrowingBytes } from "../../resp/growing-bytes.ts";
 import { acquireBuffer, MAX_POOLED_BUFFERS } from "./buffer-pool.ts";

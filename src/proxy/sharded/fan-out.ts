@@ -1,9 +1,9 @@
 // Sends a request to several shards, split by key or whole, and merges their replies.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
+import { joinBytes } from "../../base/copies.ts";
 import { coversKeyspace } from "../../commands/row.ts";
 import type { Row } from "../../commands/table.ts";
 import { monotonicMs, pause } from "../../io/clock.ts";
-import { joinBytes } from "../../resp/copies.ts";
 import { ReplyError, SLOTS_KEEP_MOVING } from "../../resp/errors.ts";
 import type { PendingReply } from "../connection/reply-queue.ts";
 import { releaseBuffer } from "../routing/buffer-pool.ts";

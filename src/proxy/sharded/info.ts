@@ -1,4 +1,6 @@
 // Implements INFO: the fields that client libraries check on connecting, the masters' totals and their addresses.
+import { lowerAscii } from "../../base/ascii.ts";
+import { bytesOf, fromUnicode } from "../../base/byte-text.ts";
 import { addressText } from "../../client/address.ts";
 import { moduleFields } from "../../commands/server/built-in-modules.ts";
 import { VERSION } from "../../config/version.ts";
@@ -6,8 +8,6 @@ import type { Args } from "../../engine/args.ts";
 import { steadyMs } from "../../io/clock.ts";
 import { processId } from "../../io/process.ts";
 import { runtime } from "../../io/runtime.ts";
-import { lowerAscii } from "../../resp/ascii.ts";
-import { bytesOf, fromUnicode } from "../../resp/byte-text.ts";
 import { REDIS_VERSIONS } from "../../resp/compatibility.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import { renderSections, type Section } from "../../resp/info-fields.ts";

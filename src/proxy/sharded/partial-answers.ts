@@ -1,8 +1,8 @@
 // Refuses the requests that would see one shard although they need all. A slotmesh node checks the calls of its
 // scripts itself. For other servers and earlier releases, the proxy searches the script's source.
+import { bytesOf } from "../../base/byte-text.ts";
 import type { CommandTable, Row } from "../../commands/table.ts";
 import { digest } from "../../io/hash.ts";
-import { bytesOf } from "../../resp/byte-text.ts";
 import { NO_SCRIPT, ReplyError } from "../../resp/errors.ts";
 import type { ClientPool, ProxyClient } from "../connection/client.ts";
 import { RecentValues } from "../upstream/recent-values.ts";

@@ -1,12 +1,12 @@
 // Implements SCAN with one cursor for all shards. routing/shard-scan.ts and routing/slot-scan.ts describe the
 // cursor formats, and why no key is missed.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
+import { bytesOf } from "../../base/byte-text.ts";
+import { Glob } from "../../base/glob.ts";
 import { addressText } from "../../client/address.ts";
 import { cursorAt, readOptions } from "../../commands/generic/scan.ts";
-import { Glob } from "../../resp/glob.ts";
 import type { Args } from "../../engine/args.ts";
 import { nowMs, pause } from "../../io/clock.ts";
-import { bytesOf } from "../../resp/byte-text.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";

@@ -1,8 +1,8 @@
 // Implements SELECT. Before the first use of a database, checks that it is pinned or that every reachable shard has it.
+import { bytesOf } from "../../base/byte-text.ts";
 import { intAt } from "../../commands/arguments.ts";
 import type { Args } from "../../engine/args.ts";
 import { contained } from "../../io/fault-domain.ts";
-import { bytesOf } from "../../resp/byte-text.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import { DATABASE_OUT_OF_RANGE, ReplyError, SELECT_IN_CLUSTER } from "../../resp/errors.ts";
 import type { PendingReply } from "../connection/reply-queue.ts";

@@ -1,10 +1,10 @@
 // SORT looks up its BY and GET patterns on the shard of its key, where a key of another shard appears to be missing.
 // A cluster node refuses such patterns itself. For independent shards, the proxy finds them.
+import { bytesOf } from "../../base/byte-text.ts";
 import { readSort } from "../../commands/sort/request.ts";
 import type { Row } from "../../commands/table.ts";
 import type { Args } from "../../engine/args.ts";
 import type { SortKeyPattern } from "../../engine/keyspace/values.ts";
-import { bytesOf } from "../../resp/byte-text.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import { hasSortPatterns } from "../connection/access/permissions.ts";
 import type { ShardSet } from "../upstream/shard-set.ts";

@@ -1,5 +1,5 @@
 // Implements SUBSCRIBE, UNSUBSCRIBE and their pattern and shard variants with the pool's hub.
-import { joinBytes } from "../../resp/copies.ts";
+import { joinBytes } from "../../base/copies.ts";
 import type { ReplyError } from "../../resp/errors.ts";
 import { canReceive } from "../connection/access/permissions.ts";
 import type { ProxyClient } from "../connection/client.ts";

@@ -1,7 +1,7 @@
 // What a link needs from its shard, and the errors that name the shard.
+import { fromUnicode } from "../../base/byte-text.ts";
 import { type Address, addressText } from "../../client/address.ts";
 import type { FaultDomain } from "../../io/fault-domain.ts";
-import { fromUnicode } from "../../resp/byte-text.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import type { Sharding } from "../../resp/sharded-connection.ts";
 import type { ClusterIdentity } from "./cluster-identity.ts";

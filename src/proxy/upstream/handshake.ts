@@ -2,11 +2,11 @@
 // Client requests wait for the whole handshake: after a failed SELECT, writes would go to database 0.
 import { READ_ONLY_CLIENT_NAME } from "../../acl/read-only-client.ts";
 import { isConfined, SCRIPT_USER_ATTRIBUTE } from "../../acl/script-user.ts";
+import { bytesOf, byteText } from "../../base/byte-text.ts";
 import { isConnectionRefusal, isNoPasswordError, toolNameRequest } from "../../client/resp-client.ts";
 import { after } from "../../io/clock.ts";
 import type { Connection } from "../../io/sockets.ts";
 import { BIND_ATTRIBUTE, LINK_ATTRIBUTE } from "../../resp/bound-connection.ts";
-import { bytesOf, byteText } from "../../resp/byte-text.ts";
 import { encodeRequest, type Part } from "../../resp/encode.ts";
 import { ReplyError, withoutArguments } from "../../resp/errors.ts";
 import { SHARDING_FIELD, shardingName } from "../../resp/sharded-connection.ts";

@@ -1,16 +1,16 @@
 // A data connection to a shard, which pipelines the requests of many clients. The link connects on demand,
 // also after a disconnection. Requests in flight are never resent, because they may have been executed.
 // Unlike RespClient, a link streams replies to their receivers without buffering or copying them.
+import { fromUnicode } from "../../base/byte-text.ts";
 import { connectTo } from "../../client/address.ts";
+import { Fifo } from "../../client/fifo.ts";
 import { contained, FaultDomain } from "../../io/fault-domain.ts";
 import { reasonOf } from "../../io/reason.ts";
 import type { Connection } from "../../io/sockets.ts";
 import { TlsError } from "../../io/tls/errors.ts";
-import { fromUnicode } from "../../resp/byte-text.ts";
 import type { ReplyError } from "../../resp/errors.ts";
 import { ReplyScanner } from "../../resp/reply-scanner.ts";
 import { type Counts, type Destination, shardError, UnreachableError } from "./destination.ts";
-import { Fifo } from "../../client/fifo.ts";
 import { Handshake } from "./handshake.ts";
 import type { Outbox } from "./outbox.ts";
 import type { ConnectionProfile } from "./profile.ts";

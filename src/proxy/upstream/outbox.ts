@@ -1,10 +1,10 @@
 // Collects a connection's output and writes it at the end of the event-loop iteration, so that many requests
 // or replies share one write. Unlike the write batch of a node, an outbox can wait several iterations.
+import { copyBytes } from "../../base/copies.ts";
 import { FaultDomain } from "../../io/fault-domain.ts";
 import { writeBatch } from "../../io/output/write-batch.ts";
 import type { Connection } from "../../io/sockets.ts";
 import { setImmediate } from "../../io/time/real-time.ts";
-import { copyBytes } from "../../resp/copies.ts";
 
 const FIRST_BYTES = 512;
 /** Larger data is written without copying, if no other data would share the write. */

@@ -1,8 +1,8 @@
 // Finds out whether a cluster has pinned databases. A successful SELECT does not show that: a solo node and Valkey
 // also have several databases.
+import { byteText } from "../../base/byte-text.ts";
 import { PINNED_DATABASES_FIELD, PINNED_SLOTS } from "../../engine/pinned-slots.ts";
 import { SharedQuery } from "../../io/shared-query.ts";
-import { byteText } from "../../resp/byte-text.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import { DEFAULT_PROFILE } from "./profile.ts";
 import { outcomeWithin, ReplyCollector } from "./reply-collector.ts";

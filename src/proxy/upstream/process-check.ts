@@ -1,7 +1,7 @@
 // Notices the changes of a shard that the slot map does not show, and after which SCAN would skip keys: a restart,
 // because each process has its own hash order, and a slot or a key that has left and returned.
+import { byteText } from "../../base/byte-text.ts";
 import { nowMs } from "../../io/clock.ts";
-import { byteText } from "../../resp/byte-text.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import { attributesIn, infoFields, numberIn } from "../../resp/info-fields.ts";

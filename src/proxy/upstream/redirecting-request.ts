@@ -1,8 +1,8 @@
 // A request to a cluster that follows MOVED and ASK redirects, and retries after TRYAGAIN.
+import { bytesOf, byteText } from "../../base/byte-text.ts";
+import { joinBytes } from "../../base/copies.ts";
 import { withoutSecret } from "../../client/redirect.ts";
 import { after } from "../../io/clock.ts";
-import { bytesOf, byteText } from "../../resp/byte-text.ts";
-import { joinBytes } from "../../resp/copies.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import type { ReplyError } from "../../resp/errors.ts";
 import type { ShardLink } from "./link.ts";

@@ -1,7 +1,7 @@
 // The receiver of a reply, and helpers for the replies that the proxy reads itself.
+import { byteText, bytesOf } from "../../base/byte-text.ts";
+import { joinBytes } from "../../base/copies.ts";
 import { waitAtMost } from "../../io/clock.ts";
-import { joinBytes } from "../../resp/copies.ts";
-import { byteText, bytesOf } from "../../resp/byte-text.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import { errorLine } from "../../resp/reply.ts";
 

@@ -1,5 +1,5 @@
 // Changes a shard's reply on its way to the client.
-import { joinBytes } from "../../resp/copies.ts";
+import { joinBytes } from "../../base/copies.ts";
 import { ReplyScanner } from "../../resp/reply-scanner.ts";
 import { deliverReply, ReplyCollector, type ReplyReceiver } from "./reply-collector.ts";
 

@@ -1,6 +1,6 @@
 // Replaces the cursor in a shard's reply to SCAN.
-import { bytesOf, byteText } from "../../resp/byte-text.ts";
-import { joinBytes } from "../../resp/copies.ts";
+import { bytesOf, byteText } from "../../base/byte-text.ts";
+import { joinBytes } from "../../base/copies.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import { errorBytes } from "./reply-collector.ts";
 

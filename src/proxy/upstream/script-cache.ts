@@ -1,11 +1,11 @@
 // The scripts that clients have sent. Libraries send a script once and then use its SHA1, also inside MULTI, where
 // NOSCRIPT would leave a transaction half done. But a node's scripts reach neither its replicas nor the target of a
 // migration. The proxy therefore loads a script on each connection before the first request there that names it.
+import { bytesOf } from "../../base/byte-text.ts";
 import type { Row } from "../../commands/table.ts";
 import type { Args } from "../../engine/args.ts";
 import { digest } from "../../io/hash.ts";
 import type { Log } from "../../io/serving/log.ts";
-import { bytesOf } from "../../resp/byte-text.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import type { Destination } from "./destination.ts";
 import type { ShardLink } from "./link.ts";

@@ -1,6 +1,6 @@
 // Keeps a restricted user's scripts and searches from a shard that would run them with the permissions of the proxy's own user.
 import { isConfined } from "../../acl/script-user.ts";
-import { byteText } from "../../resp/byte-text.ts";
+import { byteText } from "../../base/byte-text.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import { decodeRequest } from "../routing/request-table.ts";

@@ -5,7 +5,7 @@ import {
   RDB_MODULE_INTEGER,
   RDB_MODULE_TEXT,
 } from "../../../assembly/rdb/format.ts";
-import { byteText } from "../../resp/byte-text.ts";
+import { byteText } from "../../base/byte-text.ts";
 import { RdbError } from "../errors.ts";
 import type { RdbCodec } from "../sink.ts";
 import { skipModuleFields } from "../skipped-values.ts";

@@ -1,7 +1,7 @@
 // Translates the commands that RediSearch writes to its replication stream and its AOF. Most are not the commands
 // of its clients, and only a replay accepts those.
-import { bytesOf } from "../../resp/byte-text.ts";
-import { quoteIfNeeded, splitWords } from "../../resp/words.ts";
+import { bytesOf } from "../../base/byte-text.ts";
+import { quoteIfNeeded, splitWords } from "../../base/words.ts";
 import { RdbError } from "../errors.ts";
 import type { RdbCodec } from "../sink.ts";
 import {

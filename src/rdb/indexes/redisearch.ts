@@ -3,7 +3,7 @@
 //
 //   ft_index0   | count | per index: name, flags, fields, key rule, stop words, synonyms, timeout, aliases |
 //   scdtype00   | count | per spelling dictionary: name, count, per term: text, score |
-import { bytesOf } from "../../resp/byte-text.ts";
+import { bytesOf } from "../../base/byte-text.ts";
 import { RdbError } from "../errors.ts";
 import type { RdbCodec } from "../sink.ts";
 import { type Parse, ValueParser } from "../value-parser.ts";

@@ -19,8 +19,8 @@
 //   ECHO slotmesh:db-index DATABASE LINE
 //   ECHO slotmesh:db-unindex DATABASE NAME
 //   ECHO slotmesh:db-synonyms DATABASE counter origin name group word...
-import { bytesOf } from "../../resp/byte-text.ts";
-import { quoteIfNeeded, splitWords } from "../../resp/words.ts";
+import { bytesOf } from "../../base/byte-text.ts";
+import { quoteIfNeeded, splitWords } from "../../base/words.ts";
 import { keyText, RdbError, SkippableDataError } from "../errors.ts";
 
 const FIELD = "slotmesh-index";

@@ -1,8 +1,8 @@
 // Types for function libraries, and the parser for a library's first line (`#!lua name=mylib`). A library is
 // Lua source code that registers functions when it runs.
-import { byteText } from "../../resp/byte-text.ts";
+import { byteText } from "../../base/byte-text.ts";
+import { splitWords } from "../../base/words.ts";
 import { ReplyError } from "../../resp/errors.ts";
-import { splitWords } from "../../resp/words.ts";
 import { MAX_SHEBANG_BYTES, type ScriptFlag } from "../shebang.ts";
 
 const NEWLINE = 10;

@@ -1,7 +1,7 @@
 // Parses the arguments of `redis.register_function`, which a library calls while it is loading. The arguments
 // are either a name and a callback, or one table of named arguments that may also contain a description and
 // flags.
-import { byteText } from "../../resp/byte-text.ts";
+import { byteText } from "../../base/byte-text.ts";
 import {
   LUA_REGISTRYINDEX,
   LUA_TFUNCTION,

@@ -1,6 +1,6 @@
 // Argument helpers for the Lua libraries (cjson, struct). The conversions from double to integer
 // match C casts on x86-64, including the results for out-of-range values.
-import { bytesOf } from "../../resp/byte-text.ts";
+import { bytesOf } from "../../base/byte-text.ts";
 import type { Pointer } from "../lua/c-api.ts";
 import type { Lua } from "../lua/lua.ts";
 

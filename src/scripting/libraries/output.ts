@@ -1,6 +1,6 @@
 // A growable output buffer for `struct.pack`. The buffer is allocated in Lua's memory, so
 // strings are copied within that memory and Lua can create the result string without an intermediate copy.
-import { copyBytes } from "../../resp/copies.ts";
+import { copyBytes } from "../../base/copies.ts";
 import type { Pointer } from "../lua/c-api.ts";
 import { LuaError } from "../lua/lua-error.ts";
 import type { Lua } from "../lua/lua.ts";

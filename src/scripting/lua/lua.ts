@@ -4,7 +4,7 @@
 // When Lua's memory grows, its views, such as `bytes`, are replaced. Read them again after any call
 // into Lua.
 import { SHALLOW_C_CALLS } from "../../../assembly/abi.ts";
-import { bytesOf, byteText } from "../../resp/byte-text.ts";
+import { bytesOf, byteText } from "../../base/byte-text.ts";
 import {
   LUA_ERRMEM,
   LUA_GCCOUNT,

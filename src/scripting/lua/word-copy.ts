@@ -1,5 +1,5 @@
 // Copies strings between the memory of the engine and that of Lua.
-import { copyBytes } from "../../resp/copies.ts";
+import { copyBytes } from "../../base/copies.ts";
 
 /** Ranges up to this length are copied in a loop, which is cheaper than a call into the runtime. */
 const SHORT_BYTES = 128;

@@ -4,6 +4,10 @@
 // The sandbox isolates interpreter failures. A WebAssembly trap, a stack overflow or running out of memory
 // fails the script and marks the sandbox as broken. The code that created the sandbox must then replace it.
 // Only exceptions from the server's own code are rethrown.
+import { byteText } from "../../base/byte-text.ts";
+import { ReplyError } from "../../resp/errors.ts";
+import { openLibraries } from "../libraries/libraries.ts";
+import { Values } from "../libraries/values.ts";
 import {
   DEBUG,
   LUA_ERRMEM,
@@ -16,18 +20,14 @@ import {
   LUA_YIELD,
   type Pointer,
 } from "../lua/c-api.ts";
-import { openLibraries } from "../libraries/libraries.ts";
-import { Values } from "../libraries/values.ts";
 import { LuaError, LuaOutOfMemory } from "../lua/lua-error.ts";
 import { type HostFunction, Lua } from "../lua/lua.ts";
-import { byteText } from "../../resp/byte-text.ts";
-import { ReplyError } from "../../resp/errors.ts";
 import { beforeNul, lineText } from "../values/line-text.ts";
 import { baseFunctions, plainPcall } from "./base-functions.ts";
 import { registerCoroutines } from "./coroutines.ts";
 import { describeException, failureOf, OUT_OF_SCRIPT_MEMORY, type ScriptFailure } from "./failures.ts";
-import { registerRandom } from "./random.ts";
 import { LongRuns, PCALL_SOURCE } from "./long-runs.ts";
+import { registerRandom } from "./random.ts";
 import { ReadOnlyTables } from "./read-only.ts";
 import { widenIntegers } from "./wide-integers.ts";
 

@@ -6,7 +6,7 @@
 // - `tonumber` parses its argument here for every valid base other than 10.
 //
 // Lua's original functions do the rest of the work.
-import { byteText } from "../../resp/byte-text.ts";
+import { byteText } from "../../base/byte-text.ts";
 import { toInt64, toUint64 } from "../libraries/arguments.ts";
 import type { Pointer } from "../lua/c-api.ts";
 import type { HostFunction, Lua } from "../lua/lua.ts";

@@ -2,11 +2,11 @@
 // WebAssembly module). The bytes go into a reusable block of engine memory, and each argument's address and
 // length go into the engine's argv table.
 import { STATE_ARGC } from "../../../assembly/abi.ts";
+import { copyBytes } from "../../base/copies.ts";
 import type { RequestArena } from "../../engine/request-memory.ts";
-import { copyBytes } from "../../resp/copies.ts";
-import { COPY_OVERRUN_BYTES, copyWords } from "../lua/word-copy.ts";
-import type { Lua } from "../lua/lua.ts";
 import { LUA_TNUMBER, LUA_TSTRING, type Pointer } from "../lua/c-api.ts";
+import type { Lua } from "../lua/lua.ts";
+import { COPY_OVERRUN_BYTES, copyWords } from "../lua/word-copy.ts";
 import type { ScriptHost } from "../script-host.ts";
 
 const ARGC = STATE_ARGC >> 2;

@@ -1,7 +1,7 @@
 // Helpers that turn Lua strings into single-line text for status and error replies. The helpers work on bytes
 // instead of using regular expressions. A string may contain hundreds of megabytes of line breaks, and a
 // regular expression would then need quadratic time or gigabytes of heap.
-import { byteText } from "../../resp/byte-text.ts";
+import { byteText } from "../../base/byte-text.ts";
 
 const SPACE = 32;
 

@@ -2,11 +2,11 @@
 // strings become strings, arrays become tables, a RESP2 null becomes false, `+text` becomes {ok = text} and
 // `-text` becomes {err = text}. A RESP3 null or boolean becomes nil or a boolean. Other RESP3 types become a
 // table with a field named after the type.
+import { byteText } from "../../base/byte-text.ts";
 import type { Memory } from "../../engine/memory.ts";
 import { Values } from "../libraries/values.ts";
-import type { Lua } from "../lua/lua.ts";
 import { LUA_TBOOLEAN, LUA_TSTRING, type Pointer } from "../lua/c-api.ts";
-import { byteText } from "../../resp/byte-text.ts";
+import type { Lua } from "../lua/lua.ts";
 
 const MINUS = 45;
 

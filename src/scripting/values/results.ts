@@ -1,8 +1,8 @@
 // Converts a script's return value to a RESP reply. Numbers are truncated to integers, true becomes 1, and
 // false and nil become null. A table becomes an array that ends at its first nil, unless one of these fields
 // selects another reply type: err, ok, double, big_number, verbatim_string, map or set.
+import { byteText } from "../../base/byte-text.ts";
 import type { Memory } from "../../engine/memory.ts";
-import { byteText } from "../../resp/byte-text.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import { toInt64 } from "../libraries/arguments.ts";

@@ -1,4 +1,4 @@
-// The values in the rows of an aggregation, and their conversions. All strings are byte strings (resp/byte-text.ts).
+// The values in the rows of an aggregation, and their conversions. All strings are byte strings (base/byte-text.ts).
 import { MAX_RESULT_BYTES, RESULTS_TOO_LARGE } from "../../engine/search/errors.ts";
 import { formatValue, parseNumeric } from "../analysis/numbers.ts";
 

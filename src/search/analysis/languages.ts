@@ -1,6 +1,6 @@
 // The languages whose words can be stemmed. Only English is loaded in advance.
 import { stem } from "porter2";
-import { lowerAscii } from "../../resp/ascii.ts";
+import { lowerAscii } from "../../base/ascii.ts";
 import { loadStemmer, type Stemmer } from "./stemmer-library.ts";
 
 // prettier-ignore

@@ -1,7 +1,7 @@
 // The terms that stand for a word, in documents and in queries alike. All texts are byte strings.
 import { doubleMetaphone } from "double-metaphone";
+import { bytesOf, byteText, fromUnicode, toUnicode } from "../../base/byte-text.ts";
 import { DERIVED_MARKS } from "../../engine/search/model.ts";
-import { bytesOf, byteText, fromUnicode, toUnicode } from "../../resp/byte-text.ts";
 import type { IndexDefinition } from "../definition/model.ts";
 import { type Language, stemmerOf } from "./languages.ts";
 

@@ -1,6 +1,6 @@
 // Splits the TEXT fields of one document into words, and collects the occurrences of their terms.
+import { byteText } from "../../base/byte-text.ts";
 import { type Occurrences, positionOf } from "../../engine/search/model.ts";
-import { byteText } from "../../resp/byte-text.ts";
 import type { TextField } from "../definition/model.ts";
 import type { Language } from "./languages.ts";
 import type { DocumentQuotas } from "./quotas.ts";

@@ -1,15 +1,16 @@
 // The messages between a coordinator and the masters. A request is `REPLCONF SEARCH` followed by words. A response
 // is an array of words. All texts are byte strings.
-import type { CatalogResponse, Comparison, Failure } from "../../catalog/messages.ts";
-import type { NodeId, SlotBitmap } from "../../cluster/bus/message.ts";
-import type { Statistics } from "../../engine/search/model.ts";
-import { byteText } from "../../resp/byte-text.ts";
+import { byteText } from "../../base/byte-text.ts";
+import type { SlotBitmap } from "../../base/slot-bitmap.ts";
 import type { Version } from "../../catalog/catalog.ts";
+import type { CatalogResponse, Comparison, Failure } from "../../catalog/messages.ts";
+import type { NodeId } from "../../cluster/bus/message.ts";
+import { MALFORMED, WordReader } from "../../cluster/shard-queries/word-reader.ts";
+import type { Statistics } from "../../engine/search/model.ts";
 import type { CatalogEntry } from "../catalog.ts";
 import type { IndexDefinition } from "../definition/model.ts";
 import { decodeEntry, encodeEntry } from "../stored.ts";
 import { STATISTICS } from "./statistics.ts";
-import { MALFORMED, WordReader } from "./words.ts";
 
 /**
  * `delete` deletes the documents of an index. `check` runs its checks, and changes nothing. `checkIdle` also fails if a

@@ -1,5 +1,7 @@
 // A score depends on figures of all documents. In a cluster, a first round therefore sums those of the shards, and the
 // query takes the sums along.
+import { bytesOf, byteText } from "../../base/byte-text.ts";
+import { MALFORMED } from "../../cluster/shard-queries/word-reader.ts";
 import {
   type Filter,
   hasScores,
@@ -8,9 +10,8 @@ import {
   TERM_COUNT_WORDS,
   usesStatistics,
 } from "../../engine/search/model.ts";
-import { bytesOf, byteText } from "../../resp/byte-text.ts";
 import type { IndexDefinition } from "../definition/model.ts";
-import { type Codec, MALFORMED, readCount } from "./words.ts";
+import { type Codec, readCount } from "./words.ts";
 
 /** The words of an entry of `Statistics.terms`. */
 const [LOW, HIGH, CONTAINING] = [0, 1, 2];

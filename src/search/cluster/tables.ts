@@ -1,10 +1,11 @@
 // Converts the rows of an aggregation to and from words. A cell is one word, whose first character is its type. The
 // word of an array has its length, and its items follow.
+import { MALFORMED, numberOf, type WordReader } from "../../cluster/shard-queries/word-reader.ts";
 import { MAX_CLAUSES } from "../aggregate/limits.ts";
 import type { Chunk } from "../aggregate/reply.ts";
 import type { Table } from "../aggregate/run/execution.ts";
 import { type Cell, Pairs, type Value } from "../aggregate/values.ts";
-import { type Codec, MALFORMED, numberOf, readCount, type WordReader } from "./words.ts";
+import { type Codec, readCount } from "./words.ts";
 
 /** On average, a clause adds at most one level of arrays to a value, and a reducer's state adds two. */
 const MAX_DEPTH = MAX_CLAUSES + 2;

@@ -1,64 +1,8 @@
-// Reads the words of a message between nodes, and converts the results of a shard to and from words.
-import type { SlotBitmap } from "../../cluster/bus/message.ts";
-import { BITMAP_BYTES } from "../../cluster/bus/slot-bitmap.ts";
+// Converts the results of a shard to and from the words of a message between nodes.
+import { MALFORMED, numberOf, type WordReader } from "../../cluster/shard-queries/word-reader.ts";
 import type { SortValue } from "../../engine/search/model.ts";
-import { bytesOf } from "../../resp/byte-text.ts";
-import { ReplyError } from "../../resp/errors.ts";
 import { type FieldStats, type IndexStats, NO_FIELD_STATS, NO_STATS } from "../definition/stats.ts";
 import type { Results, Row } from "../results/model.ts";
-
-export const MALFORMED = new ReplyError("ERR malformed search message");
-
-/** Every method throws MALFORMED if the next words are not of its type. */
-export class WordReader {
-  #at = 0;
-
-  constructor(private readonly words: readonly string[]) {}
-
-  text(): string {
-    const word = this.words[this.#at++];
-    if (word === undefined) throw MALFORMED;
-    return word;
-  }
-
-  oneOf<const Word extends string>(choices: readonly Word[]): Word {
-    const word = this.text() as Word;
-    if (!choices.includes(word)) throw MALFORMED;
-    return word;
-  }
-
-  /** Consumes the next word only if it is this one. */
-  accept<const Word extends string>(word: Word): Word | undefined {
-    return this.words[this.#at] === word ? this.oneOf([word]) : undefined;
-  }
-
-  number(): number {
-    return numberOf(this.text());
-  }
-
-  slots(): SlotBitmap {
-    const word = this.text();
-    if (word.length !== BITMAP_BYTES) throw MALFORMED;
-    return new Uint8Array(bytesOf(word));
-  }
-
-  /** Reads a count, and that many items. */
-  list<Item>(read: () => Item): Item[] {
-    const items: Item[] = [];
-    for (let left = this.number(); left > 0; left--) items.push(read());
-    return items;
-  }
-
-  rest(): string[] {
-    return this.words.slice(this.#at);
-  }
-}
-
-export function numberOf(word: string): number {
-  const number = Number(word);
-  if (String(number) !== word) throw MALFORMED;
-  return number;
-}
 
 /** Converts a value to words and back. */
 export interface Codec<Value> {

@@ -1,4 +1,4 @@
-// The definition of a search index, as FT.CREATE states it. All texts are byte strings (resp/byte-text.ts).
+// The definition of a search index, as FT.CREATE states it. All texts are byte strings (base/byte-text.ts).
 import type { VectorLayout } from "../../engine/search/model.ts";
 import type { Language } from "../analysis/languages.ts";
 

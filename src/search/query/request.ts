@@ -1,4 +1,4 @@
-// FT.SEARCH after parsing. All texts are byte strings (resp/byte-text.ts).
+// FT.SEARCH after parsing. All texts are byte strings (base/byte-text.ts).
 import type { Query } from "../../engine/search/model.ts";
 import type { IndexDefinition } from "../definition/model.ts";
 import type { Markup } from "./markup.ts";

@@ -1,4 +1,4 @@
-// The results of a search, before they become a reply. All texts are byte strings (resp/byte-text.ts).
+// The results of a search, before they become a reply. All texts are byte strings (base/byte-text.ts).
 import type { Hit } from "../../engine/search/model.ts";
 
 /** A value is null if it is a JSON null. */

@@ -1,26 +1,26 @@
 // Handlers for the SENTINEL subcommands, and for the sentinel versions of ROLE, ACL SETUSER and PUBLISH.
 // Sentinels use PUBLISH to send hello messages to each other.
 import { DEFAULT_USER } from "../../acl/users.ts";
+import { lowerAscii } from "../../base/ascii.ts";
+import { bytesOf } from "../../base/byte-text.ts";
+import { Glob } from "../../base/glob.ts";
 import { setUser } from "../../commands/acl/handlers.ts";
+import { intAt, integerAt, redactAfter } from "../../commands/arguments.ts";
+import type { Context } from "../../commands/context.ts";
+import { writeHelp } from "../../commands/help.ts";
 import type { Args } from "../../engine/args.ts";
-import { bytesOf } from "../../resp/byte-text.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
-import { intAt, integerAt, redactAfter } from "../../commands/arguments.ts";
-import { lowerAscii } from "../../resp/ascii.ts";
-import type { Context } from "../../commands/context.ts";
-import { Glob } from "../../resp/glob.ts";
-import { writeHelp } from "../../commands/help.ts";
-import { parseInteger } from "../number.ts";
 import { HELLO_CHANNEL } from "../connections.ts";
 import { handleHello } from "../hello.ts";
 import type { Instance, Master } from "../instance.ts";
+import { parseInteger } from "../number.ts";
 import { MASTER_OPTIONS, SENTINEL_OPTIONS, sentinelOptionText } from "../options.ts";
 import { currentAddress } from "../phase.ts";
 import * as requests from "../requests.ts";
 import { CRASHES, type SentinelState } from "../state.ts";
-import { TIMING_NAMES } from "../timings.ts";
 import type { StepContext } from "../step-context.ts";
+import { TIMING_NAMES } from "../timings.ts";
 import { fieldsOf, type Fields } from "./fields.ts";
 
 const NO_SUCH_MASTER = new ReplyError("ERR No such master with that name");

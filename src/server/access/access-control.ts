@@ -1,7 +1,10 @@
 // Applies a node's users to its clients: authenticates them, checks their requests, logs the denials, and
 // disconnects clients that have lost their user or a subscribed channel.
 import { type DenialContext, type DenialEvent, DenialLog } from "../../acl/denial-log.ts";
+import { RuleError } from "../../acl/rule-error.ts";
+import { parseScriptUser } from "../../acl/script-user.ts";
 import { DEFAULT_USER, passwordRules, type User, type Users } from "../../acl/users.ts";
+import { byteText, fromUnicode } from "../../base/byte-text.ts";
 import { denialText, deniedName, requestDenied, scriptCallDenied } from "../../commands/acl/denials.ts";
 import { describeClient } from "../../commands/connection/client-line.ts";
 import type { AccessControl, Client } from "../../commands/context.ts";
@@ -11,15 +14,12 @@ import type { Config } from "../../config/config.ts";
 import type { Args } from "../../engine/args.ts";
 import { randomHex } from "../../io/random.ts";
 import type { Log } from "../../io/serving/log.ts";
-import { byteText, fromUnicode } from "../../resp/byte-text.ts";
-import type { Field } from "../../resp/info-fields.ts";
 import { NO_PASSWORD, ReplyError, WRONG_PASSWORD } from "../../resp/errors.ts";
+import type { Field } from "../../resp/info-fields.ts";
 import { Emitter } from "../base/emitter.ts";
 import { type ClientConnection, connectionOf } from "../connections/client.ts";
 import type { Clients } from "../connections/clients.ts";
 import { NodeAclFile } from "./acl-file.ts";
-import { parseScriptUser } from "../../acl/script-user.ts";
-import { RuleError } from "../../acl/rule-error.ts";
 
 interface AccessParts {
   readonly users: Users;

@@ -1,11 +1,11 @@
 // ACL LOAD and ACL SAVE. Both throw a ReplyError on failure, and then change nothing.
 import type { Users } from "../../acl/users.ts";
+import { toUnicode } from "../../base/byte-text.ts";
 import type { Config } from "../../config/config.ts";
 import { saveAclFile } from "../../config/save.ts";
 import { readConfiguredAclFile } from "../../config/users.ts";
 import { problemOf } from "../../io/disk.ts";
 import type { Log } from "../../io/serving/log.ts";
-import { toUnicode } from "../../resp/byte-text.ts";
 import { ReplyError } from "../../resp/errors.ts";
 
 const NO_FILE =

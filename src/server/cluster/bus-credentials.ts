@@ -1,9 +1,9 @@
 // Decides how a node authenticates its bus peers.
 import { busKeysOf, requiresBusLogin } from "../../acl/bus-keys.ts";
 import type { Users } from "../../acl/users.ts";
+import { bytesOf } from "../../base/byte-text.ts";
 import type { BusCredentials } from "../../cluster/bus/signed/connection.ts";
 import type { Config } from "../../config/config.ts";
-import { bytesOf } from "../../resp/byte-text.ts";
 
 /** True if a peer must prove a password, because neither a bus secret nor a certificate authenticates it. */
 export const requiresPasswordProof = (config: Config, users: Users): boolean =>

@@ -1,12 +1,12 @@
 // Applies changes of slot ownership to the node's keys and to the clients that wait for them.
-import type { SlotBitmap } from "../../cluster/bus/message.ts";
-import { addSlot, hasSlot } from "../../cluster/bus/slot-bitmap.ts";
+import { addSlot, hasSlot, type SlotBitmap } from "../../base/slot-bitmap.ts";
 import type { ClusterState } from "../../cluster/state.ts";
 import type { Keys } from "../../engine/keys.ts";
 import { soon } from "../../io/clock.ts";
 import { contained } from "../../io/fault-domain.ts";
 import type { Cron } from "../base/cron.ts";
 import type { NodeScripting } from "../execution/scripting/scripting.ts";
+import type { NodeTransactions } from "../execution/transactions.ts";
 import type { ExportTracker } from "../migration/atomic/export-tracker.ts";
 import type { ImportStaging } from "../migration/atomic/import-staging.ts";
 import type { SlotDeletions } from "../migration/atomic/slot-deletions.ts";
@@ -18,7 +18,6 @@ import type { ExecutionFrame } from "../writes/frame.ts";
 import type { Pauses } from "../writes/pauses.ts";
 import type { SlotKeyInvalidator } from "../writes/slot-key-invalidator.ts";
 import type { NodeSlotStats } from "./slot-stats.ts";
-import type { NodeTransactions } from "../execution/transactions.ts";
 
 /** The part of the cluster that the effects of its state machine use. */
 export interface ClusterView {

@@ -1,5 +1,6 @@
 // The registry of a node's clients. Accepts or rejects new connections and applies the configured limits.
 import type { User, Users } from "../../acl/users.ts";
+import { fromUnicode } from "../../base/byte-text.ts";
 import type { Config } from "../../config/config.ts";
 import type { RequestArena } from "../../engine/request-memory.ts";
 import { steadyMs } from "../../io/clock.ts";
@@ -7,9 +8,8 @@ import { TransientMap } from "../../io/memory/transient-map.ts";
 import { isLocal } from "../../io/serving/addresses.ts";
 import type { Log } from "../../io/serving/log.ts";
 import { RareWarnings } from "../../io/serving/rare-warnings.ts";
-import { type ExceededBuffer, LOGIN_LIMIT_REASONS } from "../../io/transport/login-guard.ts";
 import { openSockets, type Connection, type ConnectionHandler } from "../../io/sockets.ts";
-import { fromUnicode } from "../../resp/byte-text.ts";
+import { type ExceededBuffer, LOGIN_LIMIT_REASONS } from "../../io/transport/login-guard.ts";
 import { TOO_MANY_CLIENTS } from "../../resp/errors.ts";
 import { Emitter } from "../base/emitter.ts";
 import { NEEDS_ACKS } from "../base/gates.ts";

@@ -1,8 +1,8 @@
 // Applies `bind-source-addr` to all outbound connections of a node.
+import { quote } from "../../base/words.ts";
 import type { Config } from "../../config/config.ts";
 import type { FaultDomain } from "../../io/fault-domain.ts";
 import type { Log } from "../../io/serving/log.ts";
-import { quote } from "../../resp/words.ts";
 
 export function applySourceAddress(config: Config, domain: FaultDomain, log: Log): void {
   let reportedHost = "";

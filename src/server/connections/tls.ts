@@ -1,5 +1,6 @@
 // A node's TLS state: the current certificates, their reloading, and the log of failed handshakes. A reload
 // affects only later handshakes, so it drops no connection.
+import { fromUnicode } from "../../base/byte-text.ts";
 import type { Config } from "../../config/config.ts";
 import { GROUPS, type Name } from "../../config/directives.ts";
 import { ConfigError } from "../../config/kinds.ts";
@@ -14,7 +15,6 @@ import type { TlsContext } from "../../io/tls/context.ts";
 import { TlsError } from "../../io/tls/errors.ts";
 import { handshakeFailureLogger } from "../../io/tls/failure-log.ts";
 import { TlsSettingError } from "../../io/tls/settings.ts";
-import { fromUnicode } from "../../resp/byte-text.ts";
 
 /** Interval at which the certificate files are checked for changes. */
 const POLL_MS = 1000;

@@ -1,6 +1,6 @@
 // A log of the latest requests whose duration or size reached a threshold. SLOWLOG and COMMANDLOG read it.
+import { joinBytes } from "../../base/copies.ts";
 import type { CommandLogEntries, CommandLogEntry, CommandLogType } from "../../commands/administration.ts";
-import { joinBytes } from "../../resp/copies.ts";
 
 export class CommandLog implements CommandLogEntries {
   /** The smallest value that is logged. Infinity disables the log. */

@@ -7,21 +7,21 @@
 // 2. The request processor admits, routes and runs one request of the lookahead.
 // 3. The client's decoder reads a request that the lookahead omits, such as an inline one, for the request processor.
 import { STATE_DB } from "../../../assembly/abi.ts";
+import { copyBytes } from "../../base/copies.ts";
 import type { GroupListener } from "../../io/poller/socket-group.ts";
-import { copyBytes } from "../../resp/copies.ts";
 import { MALFORMED, REQUEST } from "../../resp/decoder.ts";
 import { nextChunkBytes } from "../connections/chunk-size.ts";
 import { READY } from "../connections/client-state.ts";
 import type { ClientConnection } from "../connections/client.ts";
 import type { CallTimer } from "./call-timer.ts";
 import type { CommandRunner } from "./command-runner.ts";
+import type { Parts } from "./parts.ts";
 import type { FastPath } from "./pipeline/fast-path.ts";
 import type { Lookahead } from "./pipeline/lookahead.ts";
 import type { ShortTransactions } from "./pipeline/short-transactions.ts";
 import type { RequestErrors } from "./request-errors.ts";
 import type { RequestProcessor } from "./request-processor.ts";
 import type { NodeTransactions } from "./transactions.ts";
-import type { Parts } from "./parts.ts";
 
 const DB = STATE_DB >> 2;
 

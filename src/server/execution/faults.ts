@@ -1,11 +1,11 @@
 // Fault injection for tests: makes matching requests fail or wait. Without faults, the gate is open.
+import { byteText, toUnicode } from "../../base/byte-text.ts";
 import { after, type Timer } from "../../io/clock.ts";
-import { byteText, toUnicode } from "../../resp/byte-text.ts";
 import type { ReplyError } from "../../resp/errors.ts";
-import type { Router } from "./router.ts";
-import type { ClientConnection } from "../connections/client.ts";
 import { POSTPONE, NEEDS_NO_FAULT } from "../base/gates.ts";
+import type { ClientConnection } from "../connections/client.ts";
 import type { Parts } from "./parts.ts";
+import type { Router } from "./router.ts";
 
 export interface RequestFault {
   /** The command's full name. */

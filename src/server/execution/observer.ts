@@ -1,15 +1,15 @@
 // Feeds requests to the command logs, the latency monitor and MONITOR clients.
 import { DATABASE_COUNT } from "../../../assembly/abi.ts";
+import { byteText } from "../../base/byte-text.ts";
 import { flagBit } from "../../commands/flags.ts";
 import { MAX_TEXT_BYTES } from "../../commands/long-arguments.ts";
 import type { Args } from "../../engine/args.ts";
 import { nowMs, nowUs } from "../../io/clock.ts";
-import { byteText } from "../../resp/byte-text.ts";
 import type { ClientConnection } from "../connections/client.ts";
-import type { RequestContext } from "./request-context.ts";
 import { type CommandLog, type CommandLogs, type LoggedArgs, truncateArgs } from "./command-log.ts";
 import type { HotKeyRecorder } from "./hot-keys/recorder.ts";
 import type { Parts } from "./parts.ts";
+import type { RequestContext } from "./request-context.ts";
 
 /** With a lower slow log threshold, or with the latency monitor on, each call is timed separately. */
 const PER_CALL_TIMING_BELOW_US = 1000;

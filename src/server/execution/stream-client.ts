@@ -1,13 +1,13 @@
 // The internal client that replays the master's stream or the AOF. It skips admission and gets no replies. A
 // command that is unknown or fails stops the replay, because the data would diverge from its origin's.
 import { UNSUPPORTED_SUFFIX } from "../../../assembly/abi.ts";
+import { toUnicode } from "../../base/byte-text.ts";
 import type { Args } from "../../engine/args.ts";
 import type { Connection } from "../../io/sockets.ts";
 import { keyText, OTHER_DATABASES_HINT, RdbError, TOO_MUCH_DATA } from "../../rdb/errors.ts";
 import { formatRediSearchRecord, isRediSearchCommand } from "../../rdb/indexes/redisearch-commands.ts";
 import { UnsupportedSearchError } from "../../rdb/indexes/stored-index.ts";
 import { encodeRequest } from "../../resp/encode.ts";
-import { toUnicode } from "../../resp/byte-text.ts";
 import {
   DATABASE_OUT_OF_RANGE,
   NOT_IN_STREAM,
@@ -19,9 +19,9 @@ import {
   UNSUPPORTED_PAYLOAD_PREFIX,
   wrongArgumentCount,
 } from "../../resp/errors.ts";
+import { NEEDS_NORMAL_CLIENT } from "../base/gates.ts";
 import type { ClientConnection } from "../connections/client.ts";
 import type { Clients } from "../connections/clients.ts";
-import { NEEDS_NORMAL_CLIENT } from "../base/gates.ts";
 
 /** Commands that change no keys, and so may be skipped. */
 const IGNORABLE_COMMANDS = new Set(["PUBLISH", "SPUBLISH", "SCRIPT"]);

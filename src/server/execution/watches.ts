@@ -1,10 +1,10 @@
 // Watched keys. Any change to such a key makes the watching client's EXEC fail. Deleting a key that had
 // already expired before WATCH is not a change.
 import { CLASS_WATCHED, STATE_FOUND_LARGE } from "../../../assembly/abi.ts";
+import { byteText, bytesOf } from "../../base/byte-text.ts";
 import { FilteredKeyMap, KeyFilter } from "../../engine/key-filter.ts";
 import { LOOKUP_PEEK, type Keys } from "../../engine/keys.ts";
 import type { Memory } from "../../engine/memory.ts";
-import { byteText, bytesOf } from "../../resp/byte-text.ts";
 import type { Slice } from "../../resp/reply.ts";
 import type { ClientConnection } from "../connections/client.ts";
 import type { KeyListener } from "../writes/key-feed.ts";

@@ -2,11 +2,11 @@
 //
 // A cluster without replicas often has no `masterauth`. In that case this node sends PING first. If the peer replies
 // with NOAUTH, this node logs in with its own `requirepass`.
+import { bytesOf } from "../../base/byte-text.ts";
 import { isIdentified } from "../../cluster/links.ts";
 import type { ClusterNode } from "../../cluster/node.ts";
 import type { ClusterState } from "../../cluster/state.ts";
 import { after } from "../../io/clock.ts";
-import { bytesOf } from "../../resp/byte-text.ts";
 import { PeerLink, type PeerLinkParts, type PeerListener } from "./peer-link.ts";
 
 /** A member that has just joined or reconnected gets about two seconds to answer on the bus. */

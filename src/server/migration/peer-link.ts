@@ -1,8 +1,8 @@
 // A client connection to another node's command port, authenticated with `masterauth` like a replica's.
 // Replies are delivered as lines, because the slot migration protocol's replies are not all valid RESP.
+import { bytesOf } from "../../base/byte-text.ts";
 import { RespClient, type Target } from "../../client/resp-client.ts";
 import type { Config } from "../../config/config.ts";
-import { bytesOf } from "../../resp/byte-text.ts";
 import type { NodeTls } from "../connections/tls.ts";
 
 export interface PeerLinkParts {

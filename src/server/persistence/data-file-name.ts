@@ -3,6 +3,8 @@
 // the first line of `dump.rdb.lock`. Every other node derives a name from its config file, such as
 // `dump-nodes-7001.rdb`. The same applies to `appendonly.aof`.
 import { basename, extname, isAbsolute, relative } from "node:path";
+import { toUnicode } from "../../base/byte-text.ts";
+import type { Config } from "../../config/config.ts";
 import {
   absolute,
   appendDurably,
@@ -15,8 +17,6 @@ import {
 import { digest } from "../../io/hash.ts";
 import { lockFile } from "../../io/lock.ts";
 import { codeOf } from "../../io/reason.ts";
-import { toUnicode } from "../../resp/byte-text.ts";
-import type { Config } from "../../config/config.ts";
 import type { Log } from "../../io/serving/log.ts";
 import type { DataDirectory } from "./data-directory.ts";
 

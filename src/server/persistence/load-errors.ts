@@ -1,9 +1,9 @@
 // Classifies and formats the errors of loading a data file.
+import { onOneLine } from "../../base/words.ts";
 import { DiskError } from "../../io/disk.ts";
+import { StartError } from "../../io/serving/start-error.ts";
 import { RdbError, TOO_MUCH_DATA } from "../../rdb/errors.ts";
 import { OUT_OF_MEMORY, ReplyError } from "../../resp/errors.ts";
-import { onOneLine } from "../../resp/words.ts";
-import { StartError } from "../../io/serving/start-error.ts";
 
 /** True for bad content, lack of memory and disk errors. Any other error is a bug. */
 export function isDataError(error: unknown): error is RdbError | ReplyError | DiskError {

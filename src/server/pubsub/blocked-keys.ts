@@ -13,8 +13,8 @@ import {
   TYPE_NONE,
   TYPE_STREAM,
 } from "../../../assembly/abi.ts";
-import type { SlotBitmap } from "../../cluster/bus/message.ts";
-import { hasSlot } from "../../cluster/bus/slot-bitmap.ts";
+import { byteText } from "../../base/byte-text.ts";
+import { hasSlot, type SlotBitmap } from "../../base/slot-bitmap.ts";
 import type { BlockedRequest } from "../../cluster/route.ts";
 import type { Blocking, WaitCondition } from "../../commands/blocking.ts";
 import type { Client, Context } from "../../commands/context.ts";
@@ -28,7 +28,6 @@ import type { EngineEvent, Memory } from "../../engine/memory.ts";
 import { every, isKeyTimeFake, monotonicUs, type Timer } from "../../io/clock.ts";
 import type { ReplyError } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
-import { byteText } from "../../resp/byte-text.ts";
 import type { NodeAccessControl } from "../access/access-control.ts";
 import {
   type Gates,

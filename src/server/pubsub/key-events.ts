@@ -1,12 +1,12 @@
 // Routes the engine's key events to blocked clients, the key feed and keyspace notifications.
 import { CLASS_NEW } from "../../../assembly/abi.ts";
+import { byteText } from "../../base/byte-text.ts";
 import { isChange } from "../../engine/events.ts";
+import { isImporting, liveDatabase } from "../../engine/keyspace/staging.ts";
 import type { EngineEvent } from "../../engine/memory.ts";
-import { byteText } from "../../resp/byte-text.ts";
 import type { KeyFeed } from "../writes/key-feed.ts";
 import type { BlockedKeys } from "./blocked-keys.ts";
 import type { Notifications } from "./notifications.ts";
-import { isImporting, liveDatabase } from "../../engine/keyspace/staging.ts";
 
 export const keyEventRouter =
   (blocking: BlockedKeys, feed: KeyFeed, notifications: Notifications) =>

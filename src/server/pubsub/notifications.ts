@@ -1,16 +1,16 @@
 // Publishes keyspace notifications. The engine reports only the event classes that `notify-keyspace-events`
 // enables, and none while no subscription can match a notification.
 import { EVENT_EXPIRED, EVENT_KEYMISS, EVENT_NEW } from "../../../assembly/abi.ts";
+import { bytesOf } from "../../base/byte-text.ts";
+import { joinBytes } from "../../base/copies.ts";
 import type { SubscriptionKind } from "../../commands/subscriptions.ts";
+import type { Config } from "../../config/config.ts";
 import { EVENT_CLASSES, EVENT_NAMES } from "../../engine/events.ts";
 import type { EngineEvent, Memory } from "../../engine/memory.ts";
-import { bytesOf } from "../../resp/byte-text.ts";
-import { joinBytes } from "../../resp/copies.ts";
-import type { Config } from "../../config/config.ts";
 import type { Conditions } from "../base/conditions.ts";
+import { Emitter } from "../base/emitter.ts";
 import type { NodePubSub } from "./pubsub.ts";
 import type { PushPosition, Pushes } from "./pushes.ts";
-import { Emitter } from "../base/emitter.ts";
 
 const CLASS_MASK = 0xff00;
 

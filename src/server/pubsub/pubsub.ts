@@ -4,6 +4,8 @@
 // When a slot leaves this node, the subscribers of its sharded channels are unsubscribed, so that they
 // subscribe at the new owner. A promoted replica keeps its subscriptions, and so does a bound connection.
 import { STATE_FOUND_LARGE } from "../../../assembly/abi.ts";
+import { byteText, bytesOf } from "../../base/byte-text.ts";
+import { Glob } from "../../base/glob.ts";
 import {
   type Interest,
   buildInterest,
@@ -11,10 +13,11 @@ import {
   channelKey,
   patternKey,
 } from "../../cluster/bus/interest.ts";
+import type { PubSubMessage } from "../../cluster/bus/pubsub.ts";
+import type { ClusterState } from "../../cluster/state.ts";
+import type { StreamPosition } from "../../cluster/state/handovers.ts";
 import type { Client } from "../../commands/context.ts";
-import { Glob } from "../../resp/glob.ts";
 import { encodeConfirmation, type PubSub, type SubscriptionKind } from "../../commands/subscriptions.ts";
-import { byteText, bytesOf } from "../../resp/byte-text.ts";
 import type { Args } from "../../engine/args.ts";
 import type { Keys } from "../../engine/keys.ts";
 import type { Memory } from "../../engine/memory.ts";
@@ -25,9 +28,6 @@ import type { ReplyBarrier } from "../connections/reply-barrier.ts";
 import { ChannelNames } from "./channel-names.ts";
 import { MessageWriter } from "./message-writer.ts";
 import type { PushPosition, Pushes } from "./pushes.ts";
-import type { PubSubMessage } from "../../cluster/bus/pubsub.ts";
-import type { StreamPosition } from "../../cluster/state/handovers.ts";
-import type { ClusterState } from "../../cluster/state.ts";
 
 type Subscribers = Set<ClientConnection>;
 

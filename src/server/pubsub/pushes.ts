@@ -9,8 +9,8 @@
 //
 // A push is written once into a shared block, and each recipient records only byte ranges (runs) of that
 // block. A channel with 10 000 subscribers therefore needs no object or copy per subscriber.
+import { copyBytes } from "../../base/copies.ts";
 import type { ReplyArena } from "../../engine/arena.ts";
-import { copyBytes } from "../../resp/copies.ts";
 import { head, headerLength } from "../../resp/encode.ts";
 import { OUT_OF_MEMORY } from "../../resp/errors.ts";
 import { READY } from "../connections/client-state.ts";

@@ -4,8 +4,9 @@
 // A request's changes are collected and sent when its reply is complete. The caller's own invalidations
 // follow the reply. Invalidations that are redirected to the caller usually precede it.
 import { CLASS_TRACKED, MAX_KEY_PREFIXES } from "../../../assembly/abi.ts";
-import type { Client } from "../../commands/context.ts";
+import { bytesOf } from "../../base/byte-text.ts";
 import { clientRow } from "../../commands/connection/rows.ts";
+import type { Client } from "../../commands/context.ts";
 import { flagBit } from "../../commands/flags.ts";
 import { findKeys, KeyPositions } from "../../commands/getkeys.ts";
 import type { CommandTable } from "../../commands/table.ts";
@@ -15,18 +16,17 @@ import {
   type Tracking,
   type TrackingRequest,
 } from "../../commands/tracking.ts";
+import type { Config } from "../../config/config.ts";
 import type { Args } from "../../engine/args.ts";
 import { KeyFilter } from "../../engine/key-filter.ts";
 import type { Memory } from "../../engine/memory.ts";
-import { bytesOf } from "../../resp/byte-text.ts";
-import { Broadcasts } from "./broadcasts.ts";
+import { NEEDS_TRACKING, type Gates } from "../base/gates.ts";
 import type { ClientConnection } from "../connections/client.ts";
 import type { Clients } from "../connections/clients.ts";
-import { NEEDS_TRACKING, type Gates } from "../base/gates.ts";
-import type { Config } from "../../config/config.ts";
 import type { KeyFeed, KeyListener } from "../writes/key-feed.ts";
-import type { PushPosition, Pushes } from "./pushes.ts";
+import { Broadcasts } from "./broadcasts.ts";
 import { bulk } from "./pubsub.ts";
+import type { PushPosition, Pushes } from "./pushes.ts";
 import { TrackingTable } from "./tracking-table.ts";
 
 /** Keys evicted from an oversized table per call, multiplied by the number of consecutive calls. */

@@ -13,10 +13,10 @@
 // P is a raw digest, so it lies on the curve or on its twist, and every multiple of P shows which. That reveals one bit
 // of each hash, which excludes half of all guesses offline. The bit is fixed, so further exchanges reveal no more.
 import type { User, Users } from "../../acl/users.ts";
+import { bytesOf } from "../../base/byte-text.ts";
 import { steadyMs } from "../../io/clock.ts";
 import { digest, x25519 } from "../../io/hash.ts";
 import { randomHex } from "../../io/random.ts";
-import { bytesOf } from "../../resp/byte-text.ts";
 
 /** Limits the work and the guesses of one message. */
 const MAX_PASSWORDS = 256;

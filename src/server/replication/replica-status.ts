@@ -1,10 +1,10 @@
 // The replication section of INFO, and the status of each replica for INFO and metrics.
 import { MARKING_FIELD } from "../../acl/replica-check.ts";
+import { fromUnicode } from "../../base/byte-text.ts";
 import type { Config } from "../../config/config.ts";
 import { steadyMs } from "../../io/clock.ts";
 import type { Backlog } from "../../replication/backlog.ts";
 import type { ReplicaMachine } from "../../replication/replica.ts";
-import { fromUnicode } from "../../resp/byte-text.ts";
 import type { Field } from "../../resp/info-fields.ts";
 import type { ReplicationMaster } from "./master.ts";
 import type { ReplicaLink } from "./replica-link.ts";

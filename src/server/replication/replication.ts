@@ -1,27 +1,27 @@
 // The entry point to replication: start-up, the timer, and the queries that involve both sides.
-import type { Client, Replication, Role } from "../../commands/context.ts";
-import { every, type Timer } from "../../io/clock.ts";
-import { toUnicode } from "../../resp/byte-text.ts";
-import type { Field } from "../../resp/info-fields.ts";
-import type { AckWaiters } from "./ack-waiters.ts";
-import type { CoordinatedFailover } from "./coordinated-failover.ts";
-import { replicationFields } from "./replica-status.ts";
-import type { RoleTransitions } from "./role-transitions.ts";
 import type { User, Users } from "../../acl/users.ts";
+import { toUnicode } from "../../base/byte-text.ts";
+import type { Client, Replication, Role } from "../../commands/context.ts";
 import type { Config } from "../../config/config.ts";
+import { every, type Timer } from "../../io/clock.ts";
 import type { Backlog } from "../../replication/backlog.ts";
+import type { Field } from "../../resp/info-fields.ts";
 import type { Conditions } from "../base/conditions.ts";
 import type { Cron } from "../base/cron.ts";
 import type { NodeRole } from "../base/role.ts";
 import type { NodeAof } from "../persistence/aof/aof.ts";
+import type { AckWaiters } from "./ack-waiters.ts";
+import type { CoordinatedFailover } from "./coordinated-failover.ts";
 import type { ReplicationMaster } from "./master.ts";
-import type { ReplicationReplica } from "./replica.ts";
 import { verifiedAmong } from "./replica-proofs.ts";
+import { replicationFields } from "./replica-status.ts";
+import type { ReplicationReplica } from "./replica.ts";
+import type { RoleTransitions } from "./role-transitions.ts";
 import type { SavedAckState } from "./saved-ack-state.ts";
 import type { SavedPosition } from "./saved-position.ts";
 import type { ReplicationState } from "./state.ts";
-import type { WriteHold } from "./write-hold.ts";
 import { type VectorUpdateParts, warnOfVectorUpdates } from "./vector-updates.ts";
+import type { WriteHold } from "./write-hold.ts";
 
 const TICK_MS = 100;
 /** An idle node checks its replicas at every fifth tick. Their PING period and timeouts are whole seconds. */

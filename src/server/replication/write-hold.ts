@@ -6,9 +6,11 @@
 // The client sends PSYNC only after every master has replied, so there is a moment at which all masters hold their
 // writes. Each snapshot has every write that was acknowledged before that moment, and none that began after it.
 // Expiry, eviction and slot migrations continue. A change of the node's slots or role ends the hold instead.
-import { addSlot, hasSlot } from "../../cluster/bus/slot-bitmap.ts";
+import { addSlot, hasSlot } from "../../base/slot-bitmap.ts";
 import { describeNode } from "../../cluster/nodes-conf.ts";
 import type { Client } from "../../commands/context.ts";
+import { liveDatabase } from "../../engine/keyspace/staging.ts";
+import { pinnedSlotOf } from "../../engine/pinned-slots.ts";
 import { after, monotonicMs, type Timer } from "../../io/clock.ts";
 import type { SnapshotSource } from "../../rdb/snapshot.ts";
 import { stagingName } from "../../rdb/staging-databases.ts";
@@ -19,8 +21,6 @@ import type { Snapshots } from "../persistence/snapshots.ts";
 import type { Pauses } from "../writes/pauses.ts";
 import type { FullSyncScheduler } from "./full-sync-scheduler.ts";
 import type { ReplicationState } from "./state.ts";
-import { pinnedSlotOf } from "../../engine/pinned-slots.ts";
-import { liveDatabase } from "../../engine/keyspace/staging.ts";
 
 /** After a hold, writes run this many times as long before the next one. Holds take at most a fifth of the time. */
 const REST_FACTOR = 4;

@@ -1,10 +1,10 @@
 // Deletes the documents of an index: for FT.DROPINDEX DD, and when a TEMPORARY index expires. The documents are found
 // by a scan of its database, so the index need not be complete, or exist any longer.
 import { EVENT_DEL, SLOT_COUNT } from "../../../assembly/abi.ts";
-import { hasSlot } from "../../cluster/bus/slot-bitmap.ts";
+import { bytesOf } from "../../base/byte-text.ts";
+import { hasSlot } from "../../base/slot-bitmap.ts";
 import { keyMatcher } from "../../engine/search/key-patterns.ts";
 import type { Visibility } from "../../engine/search/model.ts";
-import { bytesOf } from "../../resp/byte-text.ts";
 import { OUT_OF_MEMORY, ReplyError } from "../../resp/errors.ts";
 import type { IndexDefinition } from "../../search/definition/model.ts";
 import { DocumentReader } from "../../search/documents/reader.ts";

@@ -2,12 +2,11 @@
 // the importing database instead: they are built during an atomic import, and removed after an export or an aborted
 // import. This work runs only in the background, so it delays neither a search nor the stream of an import.
 import { IMPORTING_DATABASE, SLOT_COUNT } from "../../../assembly/abi.ts";
+import { bytesOf } from "../../base/byte-text.ts";
+import { emptyBitmap, type SlotBitmap } from "../../base/slot-bitmap.ts";
 import { slotOf } from "../../client/slots.ts";
-import type { SlotBitmap } from "../../cluster/bus/message.ts";
-import { emptyBitmap } from "../../cluster/bus/slot-bitmap.ts";
 import { SlotSet } from "../../cluster/bus/slot-map.ts";
 import type { EngineIndex } from "../../engine/search/index.ts";
-import { bytesOf } from "../../resp/byte-text.ts";
 import { scanKeys, type Keyspace } from "./key-scan.ts";
 import { UnreadySlots } from "./unready-slots.ts";
 

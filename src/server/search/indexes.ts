@@ -1,6 +1,5 @@
 // Answers queries from this node's indexes of one database. No answer comes from a slot that is not ready.
-import type { SlotBitmap } from "../../cluster/bus/message.ts";
-import { fullBitmap } from "../../cluster/bus/slot-bitmap.ts";
+import { fullBitmap, type SlotBitmap } from "../../base/slot-bitmap.ts";
 import type { Config } from "../../config/config.ts";
 import type { Keys } from "../../engine/keys.ts";
 import type { Filter, Statistics, Visibility } from "../../engine/search/model.ts";

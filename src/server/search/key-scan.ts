@@ -1,9 +1,9 @@
 // Lists the keys of a database in steps, whichever database is selected.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
+import { byteText } from "../../base/byte-text.ts";
 import type { Keys } from "../../engine/keys.ts";
 import { slotAt } from "../../engine/keyspace/databases.ts";
 import type { Memory } from "../../engine/memory.ts";
-import { byteText } from "../../resp/byte-text.ts";
 
 export interface Keyspace {
   readonly keys: Keys;

@@ -1,13 +1,12 @@
 // One index on this node: its entries in the engine, and the work that makes them match its database.
 import { IMPORTING_DATABASE, SLOT_COUNT } from "../../../assembly/abi.ts";
-import type { SlotBitmap } from "../../cluster/bus/message.ts";
-import { emptyBitmap, fullBitmap } from "../../cluster/bus/slot-bitmap.ts";
+import { bytesOf } from "../../base/byte-text.ts";
+import { emptyBitmap, fullBitmap, type SlotBitmap } from "../../base/slot-bitmap.ts";
 import { isImporting, liveDatabase } from "../../engine/keyspace/staging.ts";
 import { EngineIndex } from "../../engine/search/index.ts";
 import { monotonicMs } from "../../io/clock.ts";
 import type { Log } from "../../io/serving/log.ts";
 import { nameText } from "../../rdb/indexes/stored-index.ts";
-import { bytesOf } from "../../resp/byte-text.ts";
 import { OUT_OF_MEMORY } from "../../resp/errors.ts";
 import type { IndexDefinition } from "../../search/definition/model.ts";
 import { DocumentReader } from "../../search/documents/reader.ts";

@@ -5,8 +5,8 @@
 // from a master or a file needs its memory. The entries of imported keys (hidden-slots.ts) wait for the import's
 // snapshot, and stop growing above `maxmemory`.
 import { IMPORTING_DATABASE } from "../../../assembly/abi.ts";
+import { slotRanges, slotsIn } from "../../base/slot-bitmap.ts";
 import { isSameLineage } from "../../catalog/catalog.ts";
-import { slotRanges, slotsIn } from "../../cluster/bus/slot-bitmap.ts";
 import type { Keys } from "../../engine/keys.ts";
 import { importingDatabase } from "../../engine/keyspace/staging.ts";
 import type { Memory } from "../../engine/memory.ts";

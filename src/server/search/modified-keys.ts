@@ -1,6 +1,6 @@
 // Collects the modified keys that an index covers. A key that changes several times in a frame is
 // indexed once, and no index is touched while a command runs.
-import { bytesOf } from "../../resp/byte-text.ts";
+import { bytesOf } from "../../base/byte-text.ts";
 import type { Keys } from "../../engine/keys.ts";
 import type { KeyListener } from "../writes/key-feed.ts";
 

@@ -1,10 +1,10 @@
 // Measures one query for FT.PROFILE, and writes its reply. The engine has no counters or times per condition, so the
 // tree of the query has none either.
+import type { Answer } from "../../cluster/shard-queries/coverage.ts";
 import type { Scan } from "../../engine/search/model.ts";
 import { monotonicMs } from "../../io/clock.ts";
 import type { Reply } from "../../resp/reply.ts";
 import type { Table } from "../../search/aggregate/run/execution.ts";
-import type { Answer } from "../../search/cluster/coverage.ts";
 import type { IndexDefinition } from "../../search/definition/model.ts";
 import { explain, linesOf, type QueryNode } from "../../search/query/explanation.ts";
 import type { Results } from "../../search/results/model.ts";

@@ -1,5 +1,7 @@
 // Runs the search commands that create, change, describe and drop indexes. In a cluster, a request for an index of
 // database 0 first goes to the module that asks the other nodes. The owner of a pinned database answers alone.
+import { lowerAscii } from "../../base/ascii.ts";
+import { tombstoneOf } from "../../catalog/reconciliation.ts";
 import type { Client, Search } from "../../commands/context.ts";
 import type { PinnedDatabases } from "../../engine/keyspace/pinned-databases.ts";
 import { stageOf } from "../../engine/keyspace/staging.ts";
@@ -9,12 +11,10 @@ import { monotonicMs, nowMs } from "../../io/clock.ts";
 import { randomHex } from "../../io/random.ts";
 import type { Log } from "../../io/serving/log.ts";
 import { nameText } from "../../rdb/indexes/stored-index.ts";
-import { lowerAscii } from "../../resp/ascii.ts";
 import { NOT_IN_STREAM, READ_ONLY_REPLICA, ReplyError, SYNTAX } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import { type AliasCommand, aliasChanges } from "../../search/aliases.ts";
 import type { Catalog } from "../../search/catalog.ts";
-import { tombstoneOf } from "../../catalog/reconciliation.ts";
 import { parseAlteration, parseSynonymUpdate } from "../../search/definition/alteration.ts";
 import { writeAliases, writeInfo, writeSynonyms } from "../../search/definition/info.ts";
 import { type IndexDefinition, needsRelease5 } from "../../search/definition/model.ts";

@@ -1,7 +1,6 @@
 // The slots for which an index is incomplete, and the progress of the work that completes them. A slot is first
 // purged of entries whose keys may be gone, and then scanned for keys. Writes update the index meanwhile.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
-import type { SlotBitmap } from "../../cluster/bus/message.ts";
 import {
   addSlot,
   countSlots,
@@ -9,7 +8,8 @@ import {
   forEachSlot,
   hasSlot,
   removeSlot,
-} from "../../cluster/bus/slot-bitmap.ts";
+  type SlotBitmap,
+} from "../../base/slot-bitmap.ts";
 import { slotAt } from "../../engine/keyspace/databases.ts";
 import type { ScanStep } from "./key-scan.ts";
 

@@ -1,6 +1,6 @@
 // A sentinel's outbound connections, by the IDs that the state machine gives them.
+import { bytesOf, byteText } from "../../base/byte-text.ts";
 import { RespClient } from "../../client/resp-client.ts";
-import { bytesOf, byteText } from "../../resp/byte-text.ts";
 import type { ReplyValue } from "../../resp/reply-reader.ts";
 import type { SentinelEvent } from "../../sentinel/events.ts";
 import type { ChannelId } from "../../sentinel/link.ts";

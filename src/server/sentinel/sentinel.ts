@@ -1,24 +1,7 @@
 // Runs the Sentinel state machine on sockets, a timer, the configuration file and the operator's scripts. The
 // node serves the sentinel's clients.
-import type { NodeTls } from "../connections/tls.ts";
 import type { Users } from "../../acl/users.ts";
-import { every, steadyMs, type Timer } from "../../io/clock.ts";
-import { startScript, type Script } from "../../io/children.ts";
-import { absolute, checkDirectoryAccess, DiskError, isExecutable, readBeforeRewrite } from "../../io/disk.ts";
-import { contained } from "../../io/fault-domain.ts";
-import { changeAt } from "../../io/files/tracked-file.ts";
-import { rewriteFile } from "../../io/files/rewrite-file.ts";
-import { resolveHost } from "../../io/dns.ts";
-import { randomFraction, randomHex } from "../../io/random.ts";
-import { bytesOf, toUnicode } from "../../resp/byte-text.ts";
-import type { SentinelApi } from "../../sentinel/commands/handlers.ts";
-import type { SentinelEffect, SentinelEvent } from "../../sentinel/events.ts";
-import { SentinelMachine } from "../../sentinel/machine.ts";
-import { ScriptQueue } from "../../sentinel/scripts.ts";
-import { passwordWarnings, SignedHellos } from "../../sentinel/signed-hellos.ts";
-import { SentinelState } from "../../sentinel/state.ts";
-import type { StepContext } from "../../sentinel/step-context.ts";
-import { lineNames, readingOrder, readLine, savedId, writeLines } from "../../sentinel/configuration.ts";
+import { bytesOf, toUnicode } from "../../base/byte-text.ts";
 import type { Config } from "../../config/config.ts";
 import {
   throwConfigError,
@@ -28,8 +11,25 @@ import {
 } from "../../config/lines.ts";
 import { nearest } from "../../config/nearest.ts";
 import { rewriteConfiguration } from "../../config/rewrite.ts";
-import { StartError } from "../../io/serving/start-error.ts";
+import { startScript, type Script } from "../../io/children.ts";
+import { every, steadyMs, type Timer } from "../../io/clock.ts";
+import { absolute, checkDirectoryAccess, DiskError, isExecutable, readBeforeRewrite } from "../../io/disk.ts";
+import { resolveHost } from "../../io/dns.ts";
+import { contained } from "../../io/fault-domain.ts";
+import { rewriteFile } from "../../io/files/rewrite-file.ts";
+import { changeAt } from "../../io/files/tracked-file.ts";
+import { randomFraction, randomHex } from "../../io/random.ts";
 import type { Log } from "../../io/serving/log.ts";
+import { StartError } from "../../io/serving/start-error.ts";
+import type { SentinelApi } from "../../sentinel/commands/handlers.ts";
+import { lineNames, readingOrder, readLine, savedId, writeLines } from "../../sentinel/configuration.ts";
+import type { SentinelEffect, SentinelEvent } from "../../sentinel/events.ts";
+import { SentinelMachine } from "../../sentinel/machine.ts";
+import { ScriptQueue } from "../../sentinel/scripts.ts";
+import { passwordWarnings, SignedHellos } from "../../sentinel/signed-hellos.ts";
+import { SentinelState } from "../../sentinel/state.ts";
+import type { StepContext } from "../../sentinel/step-context.ts";
+import type { NodeTls } from "../connections/tls.ts";
 import type { NodePubSub } from "../pubsub/pubsub.ts";
 import { Channels } from "./channels.ts";
 import { helloSigner } from "./signer.ts";

@@ -1,7 +1,7 @@
 // Signs hellos with HMAC-SHA-256.
+import { bytesOf } from "../../base/byte-text.ts";
 import { hmac, isSameSecret } from "../../io/hash.ts";
 import { wallMs } from "../../io/time/real-time.ts";
-import { bytesOf } from "../../resp/byte-text.ts";
 import type { Signer } from "../../sentinel/signed-hellos.ts";
 
 /** Keeps a signature from being valid in another protocol with the same password. */

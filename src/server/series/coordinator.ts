@@ -2,17 +2,17 @@
 // (search/cluster/coverage.ts).
 import type { ClusterNode } from "../../cluster/node.ts";
 import { isMaster } from "../../cluster/node.ts";
+import { Coverage, type Outcome } from "../../cluster/shard-queries/coverage.ts";
+import { activeMasters } from "../../cluster/shard-queries/shard-slots.ts";
+import { MALFORMED } from "../../cluster/shard-queries/word-reader.ts";
 import type { ClusterState } from "../../cluster/state.ts";
 import type { Match } from "../../commands/series/matches.ts";
 import { monotonicMs } from "../../io/clock.ts";
 import { ReplyError } from "../../resp/errors.ts";
-import { Coverage, type Outcome } from "../../search/cluster/coverage.ts";
 import type { Response } from "../../search/cluster/messages.ts";
-import { activeMasters } from "../../search/cluster/shard-slots.ts";
-import { MALFORMED } from "../../search/cluster/words.ts";
-import { labelOf, type Peers } from "../catalogs/peers.ts";
-import { Retries } from "../catalogs/retries.ts";
-import { holdsNothing, outcomeOfAnswer } from "../catalogs/slot-report.ts";
+import { labelOf, type Peers } from "../peers/peers.ts";
+import { Retries } from "../peers/retries.ts";
+import { holdsNothing, outcomeOfAnswer } from "../peers/slot-report.ts";
 import { throwIfFinal } from "../search/cluster/peers.ts";
 import { readMatches, type SeriesRequest } from "./messages.ts";
 

@@ -1,13 +1,13 @@
 // The words of REPLCONF SERIES. A response has the form of search's responses (search/cluster/messages.ts).
-import type { SlotBitmap } from "../../cluster/bus/message.ts";
-import { LABEL_COMMANDS, type LabelCommand } from "../../commands/time-series.ts";
+import { byteText, bytesOf } from "../../base/byte-text.ts";
+import type { SlotBitmap } from "../../base/slot-bitmap.ts";
+import { MALFORMED, WordReader } from "../../cluster/shard-queries/word-reader.ts";
 import type { Match } from "../../commands/series/matches.ts";
+import { LABEL_COMMANDS, type LabelCommand } from "../../commands/time-series.ts";
 import { rowBytesOf } from "../../engine/series/model.ts";
 import { alignedCopyOf } from "../../engine/series/reading.ts";
-import { byteText, bytesOf } from "../../resp/byte-text.ts";
 import { parseResponse, type Response } from "../../search/cluster/messages.ts";
-import { MALFORMED, WordReader } from "../../search/cluster/words.ts";
-import type { Protocol } from "../catalogs/peer-connection.ts";
+import type { Protocol } from "../peers/peer-connection.ts";
 import { denied } from "../search/cluster/peers.ts";
 
 /** Asks a master for its matches in some slots of database 0. */

@@ -1,26 +1,26 @@
 // The server's part of the time series commands: the directives, the scheduling of queries, and the decision whether a
 // selection by labels runs on this node alone or on all shards.
 import type { Users } from "../../acl/users.ts";
+import { byteText, bytesOf } from "../../base/byte-text.ts";
+import { servesAllSlots } from "../../cluster/shard-queries/shard-slots.ts";
 import type { Client } from "../../commands/context.ts";
-import type { LabelCommand, Query, TimeSeries } from "../../commands/time-series.ts";
 import { writeMatches } from "../../commands/series/listing.ts";
 import { findMatches, type Match } from "../../commands/series/matches.ts";
 import { Output } from "../../commands/series/output.ts";
 import { parseSelection, type Selection } from "../../commands/series/selection.ts";
 import { destinationKeyOf, MAX_POLICY_KEY_BYTES } from "../../commands/series/writes.ts";
 import type { CommandTable } from "../../commands/table.ts";
+import type { LabelCommand, Query, TimeSeries } from "../../commands/time-series.ts";
 import type { Config } from "../../config/config.ts";
 import { LOOKUP_PEEK } from "../../engine/keys.ts";
 import { type DefaultRule, type SeriesSettings, type Steps, widthOf } from "../../engine/series/model.ts";
 import type { SeriesStore } from "../../engine/series/store.ts";
-import { byteText, bytesOf } from "../../resp/byte-text.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import type { Reply, Slice } from "../../resp/reply.ts";
 import type { Response } from "../../search/cluster/messages.ts";
-import { servesAllSlots } from "../../search/cluster/shard-slots.ts";
-import type { Peers } from "../catalogs/peers.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import { connectionOf } from "../connections/client.ts";
+import type { Peers } from "../peers/peers.ts";
 import type { BlockedClients, LateReply } from "../pubsub/blocked-clients.ts";
 import { nameOf } from "../search/cluster/access.ts";
 import { replyWhenDone } from "../search/deferred-reply.ts";

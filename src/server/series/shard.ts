@@ -1,7 +1,8 @@
 // Answers the requests of coordinators for this node's time series, its own requests included.
 import type { Users } from "../../acl/users.ts";
+import { emptyBitmap, isEmptyBitmap } from "../../base/slot-bitmap.ts";
 import { unavailable } from "../../catalog/messages.ts";
-import { emptyBitmap, isEmptyBitmap } from "../../cluster/bus/slot-bitmap.ts";
+import { coveredSlots } from "../../cluster/shard-queries/shard-slots.ts";
 import { allowsRow } from "../../commands/permissions.ts";
 import { findMatches } from "../../commands/series/matches.ts";
 import { parseSelection } from "../../commands/series/selection.ts";
@@ -10,11 +11,10 @@ import type { Memory } from "../../engine/memory.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import type { Response } from "../../search/cluster/messages.ts";
-import { coveredSlots } from "../../search/cluster/shard-slots.ts";
-import type { SlotReport } from "../catalogs/slot-report.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import type { ClientConnection } from "../connections/client.ts";
 import type { Clients } from "../connections/clients.ts";
+import type { SlotReport } from "../peers/slot-report.ts";
 import type { BlockedClients } from "../pubsub/blocked-clients.ts";
 import { checkPeer, userOf } from "../search/cluster/access.ts";
 import { writeResponse } from "../search/cluster/peer-requests.ts";

@@ -1,18 +1,18 @@
 // Builds the settings layer: the users and settings that `slotmesh acl apply` and `config set` give a whole cluster.
 import { DEFAULT_USER } from "../../acl/users.ts";
+import { fromUnicode } from "../../base/byte-text.ts";
 import type { Server } from "../../commands/context.ts";
 import { reasonToIgnore, sharedFileOf } from "../../config/shared/owner.ts";
 import { StoredSettings } from "../../config/shared/stored.ts";
 import { tryRead } from "../../config/snapshot.ts";
 import { exists } from "../../io/disk.ts";
-import { fromUnicode } from "../../resp/byte-text.ts";
 import type { BaseLayer } from "../base/layer.ts";
+import type { ClusterLayer } from "../cluster/layer.ts";
 import type { ConnectionsLayer } from "../connections/layer.ts";
-import type { WritesLayer } from "../writes/layer.ts";
 import type { ExecutionLayer } from "../execution/layer.ts";
 import type { NeededFiles } from "../persistence/file-check.ts";
 import type { ReplicationLayer } from "../replication/layer.ts";
-import type { ClusterLayer } from "../cluster/layer.ts";
+import type { WritesLayer } from "../writes/layer.ts";
 import { SettingsHold } from "./hold.ts";
 import { serveSettings } from "./requests.ts";
 import { NodeSettings } from "./settings.ts";

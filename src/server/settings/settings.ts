@@ -2,9 +2,11 @@
 // (config/shared/entries.ts): each entry has a name, a version and a value.
 import type { UserRules } from "../../acl/user-rules.ts";
 import { DEFAULT_USER, type User, type Users } from "../../acl/users.ts";
+import { toUnicode } from "../../base/byte-text.ts";
+import { printableLine } from "../../base/printable.ts";
 import { summaryOf } from "../../catalog/reconciliation.ts";
-import { hasAofAfterSnapshot } from "../../config/data-files.ts";
 import type { Config } from "../../config/config.ts";
+import { hasAofAfterSnapshot } from "../../config/data-files.ts";
 import {
   decodeEntry,
   DEFAULT_RULES,
@@ -24,8 +26,6 @@ import { ClosedFile } from "../../io/files/tracked-file.ts";
 import { digest } from "../../io/hash.ts";
 import { reasonOf } from "../../io/reason.ts";
 import type { Log } from "../../io/serving/log.ts";
-import { toUnicode } from "../../resp/byte-text.ts";
-import { printableLine } from "../../resp/printable.ts";
 import type { Conditions } from "../base/conditions.ts";
 import { Emitter } from "../base/emitter.ts";
 import type { Clients } from "../connections/clients.ts";

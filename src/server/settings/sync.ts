@@ -12,11 +12,11 @@ import { REQUIREPASS } from "../../config/shared/entries.ts";
 import { comparisonWords, parseComparison, type SharedResponse } from "../../config/shared/messages.ts";
 import { steadyMs } from "../../io/clock.ts";
 import type { Log } from "../../io/serving/log.ts";
-import { AntiEntropy } from "../catalogs/anti-entropy.ts";
-import type { Protocol } from "../catalogs/peer-connection.ts";
-import { Peers } from "../catalogs/peers.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import type { NodeTls } from "../connections/tls.ts";
+import { AntiEntropy } from "../peers/anti-entropy.ts";
+import type { Protocol } from "../peers/peer-connection.ts";
+import { Peers } from "../peers/peers.ts";
 import type { NodeSettings } from "./settings.ts";
 
 /** The limit of concurrent requests. All masters announce a change, but the reply of one is enough. */

@@ -1,11 +1,11 @@
 // Distributes key changes to client tracking, WATCH and other listeners. The engine reports only the changes
 // that may concern a listener (assembly/keyspace/events.ts).
 import { CLASS_MODIFIED, EVENT_EVICTED, EVENT_EXPIRED } from "../../../assembly/abi.ts";
+import { byteText } from "../../base/byte-text.ts";
+import { isFieldExpiry } from "../../engine/events.ts";
 import type { EngineEvent, Memory } from "../../engine/memory.ts";
-import { byteText } from "../../resp/byte-text.ts";
 import { Emitter } from "../base/emitter.ts";
 import type { ClientConnection } from "../connections/client.ts";
-import { isFieldExpiry } from "../../engine/events.ts";
 
 export interface KeyChangeSink {
   readonly hasWatchedKeys: boolean;

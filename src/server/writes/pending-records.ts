@@ -1,12 +1,12 @@
 // Buffers records that are not in the mutation log yet. The bytes are copied into shared blocks, and adjacent
 // records with the same properties form one entry, so a script with millions of writes needs few objects.
+import { copyBytes } from "../../base/copies.ts";
 import {
   ByteRange,
   type PropagationTarget,
   type LogRecord,
   type MutationLog,
 } from "../../log/mutation-log.ts";
-import { copyBytes } from "../../resp/copies.ts";
 import type { LongRequest } from "../../resp/encode.ts";
 
 const BLOCK_BYTES = 16_384;

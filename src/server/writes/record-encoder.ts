@@ -1,7 +1,7 @@
 // Encodes the log records that are not a copy of a request's bytes: the commands of scripts, and commands that
 // their handler rewrites. Short records share one buffer, so a record is valid only until the next one.
+import { isAscii } from "../../base/ascii.ts";
 import type { Args } from "../../engine/args.ts";
-import { isAscii } from "../../resp/ascii.ts";
 import { bulkBytes, head, headerLength, writeAscii, writeBulk } from "../../resp/encode.ts";
 import type { Slice } from "../../resp/reply.ts";
 

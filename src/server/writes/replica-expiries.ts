@@ -1,12 +1,12 @@
 // Expires the keys that clients have written on a writable replica. The master does not know these keys, so
 // it never propagates their deletion.
 import { EXPIRED_ALIVE, EXPIRED_DELETED } from "../../../assembly/abi.ts";
+import { bytesOf } from "../../base/byte-text.ts";
+import type { Config } from "../../config/config.ts";
 import type { Keys } from "../../engine/keys.ts";
 import type { Memory } from "../../engine/memory.ts";
-import { bytesOf } from "../../resp/byte-text.ts";
-import type { Clients } from "../connections/clients.ts";
-import type { Config } from "../../config/config.ts";
 import type { NodeRole } from "../base/role.ts";
+import type { Clients } from "../connections/clients.ts";
 import type { KeyFeed, KeyListener } from "./key-feed.ts";
 
 /** Keys checked per cron run, plus two for each new entry, so that writes cannot outpace the cleanup. */

@@ -1,11 +1,11 @@
 // Invalidates the keys of slots that were imported or lost in one step, without a request per key. Clients
 // that cache or WATCH these keys are notified incrementally.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
+import { byteText } from "../../base/byte-text.ts";
 import { SlotSet } from "../../cluster/bus/slot-map.ts";
 import type { Keys } from "../../engine/keys.ts";
 import { slotAt } from "../../engine/keyspace/databases.ts";
 import type { Memory } from "../../engine/memory.ts";
-import { byteText } from "../../resp/byte-text.ts";
 import type { KeyChangeSink } from "./key-feed.ts";
 
 /** Keys per step, which takes a few hundred microseconds. */

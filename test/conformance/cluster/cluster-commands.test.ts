@@ -3,7 +3,7 @@
 // commands that change the configuration, which the random requests in cluster.test.ts avoid.
 import { expect, test } from "bun:test";
 import { CommandLink } from "../../../src/client/command-link.ts";
-import { join } from "../../../src/launch/join.ts";
+import { join } from "../../../src/local-cluster/join.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
 import { eventually } from "../../support/eventually.ts";

@@ -2,12 +2,12 @@
 // slots each, and optionally have the replicas `ra` and `rb`. The slots that tests migrate initially belong
 // to `a`.
 import { CommandLink } from "../../../src/client/command-link.ts";
-import { join } from "../../../src/launch/join.ts";
-import { ownsSlot } from "../../support/migration/atomic-migration.ts";
+import { join } from "../../../src/local-cluster/join.ts";
 import type { Scope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
 import { parseNodes } from "../../support/cluster.ts";
 import { eventually } from "../../support/eventually.ts";
+import { ownsSlot } from "../../support/migration/atomic-migration.ts";
 import { type Flags, type Server, startRedis, startSubject } from "../../support/servers.ts";
 import type { NamedNode } from "./node-text.ts";
 

@@ -1,7 +1,7 @@
 // Compares the glob matcher with redis-server's. KEYS on a database with one key tests case-sensitive
 // matching, and COMMAND LIST FILTERBY PATTERN tests case-insensitive matching.
 import { beforeAll, expect, test } from "bun:test";
-import { Glob } from "../../../src/resp/glob.ts";
+import { Glob } from "../../../src/base/glob.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
 import { Random, seeded } from "../../support/random.ts";

@@ -1,8 +1,8 @@
 // Runs the example of every row in the table of `compat-version` differences, on slotmesh and on the Redis
 // release that each value of the directive follows.
 import { describe, expect, test } from "bun:test";
+import { splitWords } from "../../../src/base/words.ts";
 import { type Difference, DIFFERENCES } from "../../../src/resp/compatibility.ts";
-import { splitWords } from "../../../src/resp/words.ts";
 import { fileScope, type Scope } from "../../support/cleanup.ts";
 import { hasPeer, startPeer } from "../../support/peers.ts";
 import type { Plain } from "../../support/resp.ts";

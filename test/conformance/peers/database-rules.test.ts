@@ -1,6 +1,6 @@
 // Compares the ACL rules for databases with Valkey 9.1. docs/developers/differences.md lists the differences.
 import { describe, expect, test } from "bun:test";
-import { splitWords } from "../../../src/resp/words.ts";
+import { splitWords } from "../../../src/base/words.ts";
 import { hasPeer } from "../../support/peers.ts";
 import type { Plain } from "../../support/resp.ts";
 import type { Server } from "../../support/servers.ts";

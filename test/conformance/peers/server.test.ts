@@ -1,11 +1,11 @@
 // Compares connection, scripting, transaction and Pub/Sub commands with Redis 8.8 and Valkey 9.1.
 import { describe, test } from "bun:test";
-import { splitWords } from "../../../src/resp/words.ts";
+import { splitWords } from "../../../src/base/words.ts";
 import { hasPeer } from "../../support/peers.ts";
 import type { ClientGroup } from "../harness/client-group.ts";
 import { conformance, examples } from "../harness/conformance.ts";
-import { useServerPair } from "../harness/server-pair.ts";
 import { expectSameDialogue } from "../harness/dialogue.ts";
+import { useServerPair } from "../harness/server-pair.ts";
 import { programStep } from "../scripting/programs.stream.ts";
 import { peerConnectionStep } from "./connection.stream.ts";
 

@@ -1,5 +1,6 @@
 // Tests `slotmesh hotkeys` against clusters and standalone servers.
 import { expect, test } from "bun:test";
+import { trackHotKeys } from "../../../src/dashboard/keys/hot-keys.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
 import { untilAgreed, untilReplicating } from "../../support/cluster.ts";
@@ -7,7 +8,6 @@ import { eventually } from "../../support/eventually.ts";
 import { hasPeer, startPeer } from "../../support/peers.ts";
 import { type ExitResult, run, spawn } from "../../support/process.ts";
 import { MAIN, ownAllSlots, type Server, startRedis, startSlotmesh } from "../../support/servers.ts";
-import { trackHotKeys } from "../../../src/monitor/keys/hot-keys.ts";
 
 const scope = fileScope();
 const START = ["HOTKEYS", "START", "METRICS", "2", "CPU", "NET"];

@@ -2,7 +2,7 @@
 // redis-servers, because the commands and the readiness check of `join` must work with Redis too.
 import { afterEach, expect, test } from "bun:test";
 import { CommandLink } from "../../../src/client/command-link.ts";
-import { join } from "../../../src/launch/join.ts";
+import { join } from "../../../src/local-cluster/join.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { nodesOf } from "../../support/cluster.ts";
 import { eventually } from "../../support/eventually.ts";

@@ -1,6 +1,8 @@
 // Tests the checks of a target before the first write, the rerun of an interrupted copy, and the count check.
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from "bun:test";
 import { randomBytes } from "node:crypto";
+import { bytesOf } from "../../../src/base/byte-text.ts";
+import type { Target } from "../../../src/client/resp-client.ts";
 import { surveyDeployment } from "../../../src/copy/deployment.ts";
 import { estimateBytes } from "../../../src/copy/target/checks/capacity.ts";
 import {
@@ -11,8 +13,6 @@ import {
 import { MARKER_NAME } from "../../../src/copy/target/marker.ts";
 import { type Needs, NeedsSink } from "../../../src/copy/target/needs.ts";
 import type { TargetWriter } from "../../../src/copy/target/writer.ts";
-import type { Target } from "../../../src/client/resp-client.ts";
-import { bytesOf } from "../../../src/resp/byte-text.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import {
   hasProduct,

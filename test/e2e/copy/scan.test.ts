@@ -1,5 +1,6 @@
 // Reading live keys with SCAN and DUMP while the source changes. The sink's `ready` creates each race.
 import { beforeAll, beforeEach, expect, test } from "bun:test";
+import { byteText } from "../../../src/base/byte-text.ts";
 import { surveyDeployment } from "../../../src/copy/deployment.ts";
 import type { KeySink } from "../../../src/copy/model.ts";
 import { SelectingSink, Selection } from "../../../src/copy/selection.ts";
@@ -10,7 +11,6 @@ import { withLiveMasters } from "../../../src/copy/source/live/masters.ts";
 import { scanSource } from "../../../src/copy/source/scan.ts";
 import { ValueDecoder } from "../../../src/copy/source/values.ts";
 import { TargetWriter } from "../../../src/copy/target/writer.ts";
-import { byteText } from "../../../src/resp/byte-text.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { differences } from "../../support/copy/compare.ts";
 import { startDeployment, type TestDeployment } from "../../support/copy/deployments.ts";

@@ -1,10 +1,10 @@
 // Tests the writer against real clusters whose slots migrate or fail over during a load.
 import { beforeAll, beforeEach, describe, expect, test } from "bun:test";
+import { ALL_SLOTS } from "../../../src/admin/node-view.ts";
+import { bytesOf } from "../../../src/base/byte-text.ts";
 import { surveyDeployment } from "../../../src/copy/deployment.ts";
 import { type Destination, prepareDestination } from "../../../src/copy/target/destination.ts";
 import { TargetWriter } from "../../../src/copy/target/writer.ts";
-import { ALL_SLOTS } from "../../../src/admin/node-view.ts";
-import { bytesOf } from "../../../src/resp/byte-text.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { untilReplicating } from "../../support/cluster.ts";
 import {

@@ -1,6 +1,6 @@
 // Tests how the writer handles redirects, errors and silence, against fake nodes with scripted replies.
 import { expect, test } from "bun:test";
-import { bytesOf } from "../../../src/resp/byte-text.ts";
+import { bytesOf } from "../../../src/base/byte-text.ts";
 import type { ReplyValue } from "../../../src/resp/reply-reader.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { OK, ScriptedMasters } from "../../support/copy/scripted-masters.ts";

@@ -1,17 +1,17 @@
 // Tests what the dashboard's server refuses. Each runtime has its own HTTP implementation.
 import { beforeAll, describe, expect, test } from "bun:test";
 import { connect } from "node:net";
-import { MAX_STREAMS } from "../../../src/http/event-streams.ts";
+import { MAX_STREAMS } from "../../../src/dashboard/event-streams.ts";
 import { MAX_BODY_BYTES } from "../../../src/http/messages.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { DashboardClient, spawnDashboard } from "../../support/dashboard-client.ts";
 import { eventually } from "../../support/eventually.ts";
+import { slotmesh, TESTED_RUNTIME } from "../../support/install/runtimes.ts";
 import { freePort } from "../../support/ports.ts";
 import { type Child, run } from "../../support/process.ts";
-import { slotmesh, TESTED_RUNTIME } from "../../support/install/runtimes.ts";
+import { variants } from "../../support/repetitions.ts";
 import { RawHttp } from "../../support/rest-client.ts";
 import { type Server, startSlotmesh } from "../../support/servers.ts";
-import { variants } from "../../support/repetitions.ts";
 
 const scope = fileScope();
 const PASSWORD = "cluster-password";

@@ -1,14 +1,14 @@
 // Tests the console through the dashboard's API: routing, confirmation, read-only mode and limits.
 import { beforeAll, expect, test } from "bun:test";
 import { type AddressInfo, createServer } from "node:net";
-import { runLine } from "../../../src/monitor/console/console.ts";
-import type { ConsoleRequest, NodeReply } from "../../../src/monitor/console/model.ts";
-import { discover } from "../../../src/monitor/discovery.ts";
-import { Monitor } from "../../../src/monitor/monitor.ts";
-import { NO_ANSWER } from "../../../src/monitor/probe.ts";
+import { runLine } from "../../../src/dashboard/console/console.ts";
+import type { ConsoleRequest, NodeReply } from "../../../src/dashboard/console/model.ts";
+import { Dashboard } from "../../../src/dashboard/dashboard.ts";
+import { discover } from "../../../src/dashboard/polling/discovery.ts";
+import { Monitor } from "../../../src/dashboard/polling/monitor.ts";
+import { NO_ANSWER } from "../../../src/dashboard/polling/probe.ts";
 import type { EmbeddedCluster } from "../../../src/embed/api.ts";
 import { startCluster } from "../../../src/embed/index.ts";
-import { Dashboard } from "../../../src/http/dashboard.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { DashboardClient } from "../../support/dashboard-client.ts";
 import { eventually } from "../../support/eventually.ts";

@@ -1,9 +1,9 @@
 // Runs the dashboard's key queries against two-master clusters of slotmesh, Redis and Valkey.
 import { beforeAll, beforeEach, describe, expect, test } from "bun:test";
-import { findBigKeys } from "../../../src/monitor/keys/big-keys.ts";
-import { describeClusterKey, describeStandaloneKey } from "../../../src/monitor/keys/details.ts";
-import { scanKeys } from "../../../src/monitor/keys/scan.ts";
-import { readSlowLog } from "../../../src/monitor/keys/slow-log.ts";
+import { findBigKeys } from "../../../src/dashboard/keys/big-keys.ts";
+import { describeClusterKey, describeStandaloneKey } from "../../../src/dashboard/keys/details.ts";
+import { scanKeys } from "../../../src/dashboard/keys/scan.ts";
+import { readSlowLog } from "../../../src/dashboard/keys/slow-log.ts";
 import { fileScope, type Scope } from "../../support/cleanup.ts";
 import { info, untilOk } from "../../support/cluster.ts";
 import { hasPeer, PEERS, type PeerName, startPeer } from "../../support/peers.ts";

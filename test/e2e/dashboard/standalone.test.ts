@@ -1,7 +1,7 @@
 // Tests the dashboard on standalone servers and solo nodes, and on the handles of a server and a Sentinel set.
 import { afterEach, expect, test } from "bun:test";
 import { type AddressInfo, createServer } from "node:net";
-import type { NodeState } from "../../../src/monitor/model.ts";
+import type { NodeState } from "../../../src/dashboard/polling/model.ts";
 import { startSentinels, startServer } from "../../../src/embed/index.ts";
 import { Scope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";

@@ -3,7 +3,7 @@
 import { afterEach, describe, expect, test } from "bun:test";
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { startCluster, startServer, StartError, type EmbeddedCluster } from "../../../src/embed/index.ts";
-import { newNodesConfs } from "../../../src/launch/new-cluster.ts";
+import { newNodesConfs } from "../../../src/local-cluster/new-cluster.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { Client } from "../../support/client.ts";
 import { clusterInfo, info, nodesOf } from "../../support/cluster.ts";

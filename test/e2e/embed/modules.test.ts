@@ -3,8 +3,8 @@
 import { beforeAll, beforeEach, expect, test } from "bun:test";
 import { Cluster } from "ioredis";
 import { createCluster } from "redis";
-import { findBigKeys } from "../../../src/monitor/keys/big-keys.ts";
-import { describeClusterKey } from "../../../src/monitor/keys/details.ts";
+import { findBigKeys } from "../../../src/dashboard/keys/big-keys.ts";
+import { describeClusterKey } from "../../../src/dashboard/keys/details.ts";
 import { type EmbeddedCluster, startCluster } from "../../../src/embed/index.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { Client } from "../../support/client.ts";

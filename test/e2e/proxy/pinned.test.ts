@@ -1,8 +1,8 @@
 // A pinned database through the proxy: one server, also across moves and failovers.
 import { beforeAll, beforeEach, describe, expect, test } from "bun:test";
 import { CommandLink, withLink } from "../../../src/client/command-link.ts";
+import { StandaloneSource } from "../../../src/dashboard/polling/standalone-source.ts";
 import { pinnedSlotOf } from "../../../src/engine/pinned-slots.ts";
-import { StandaloneSource } from "../../../src/monitor/standalone-source.ts";
 import { ROLE_CHANGED } from "../../../src/resp/errors.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";

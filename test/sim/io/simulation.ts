@@ -1,15 +1,15 @@
 // Runs a scenario with the simulated implementations of src/io in place of the real ones. Everything derives
 // from the seed, so the same seed gives the same run.
+import { stepChecks } from "../../../src/base/invariant.ts";
 import { monotonicMs, nowMs, restoreSteadyClock } from "../../../src/io/clock.ts";
 import { replaceResolver } from "../../../src/io/dns.ts";
+import { replaceWriteBatch, writeBatch } from "../../../src/io/output/write-batch.ts";
 import { usageSources } from "../../../src/io/process.ts";
 import { replaceRandomSource } from "../../../src/io/random.ts";
 import { schedulingHints } from "../../../src/io/scheduling.ts";
 import { Log } from "../../../src/io/serving/log.ts";
 import { openSockets, replaceTransport } from "../../../src/io/sockets.ts";
 import { replaceTime } from "../../../src/io/time/real-time.ts";
-import { replaceWriteBatch, writeBatch } from "../../../src/io/output/write-batch.ts";
-import { stepChecks } from "../../../src/resp/invariant.ts";
 import { Random } from "../../support/random.ts";
 import { SimulatedDisk } from "./disk.ts";
 import { Dns } from "./dns.ts";

@@ -2,7 +2,7 @@
 // support atomic slot migration, and the test controls the outcome of each migration job. The nodes store no
 // keys: `keysOfSlot` supplies the key counts.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
-import { rangesOf, rangeText } from "../../../src/cluster/bus/slot-bitmap.ts";
+import { rangesOf, rangeText } from "../../../src/base/slot-bitmap.ts";
 import type { Scope } from "../cleanup.ts";
 import { eventually } from "../eventually.ts";
 import { FakeTarget } from "../migration/fake-target.ts";

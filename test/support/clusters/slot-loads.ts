@@ -1,10 +1,10 @@
 // A model of a cluster under load, for the tests of the load planner and the watch policy.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
-import { sum } from "../../../src/admin/text/numbers.ts";
 import { splitSlots } from "../../../src/admin/node-view.ts";
 import { type LoadInput, type LoadPlan, planLoadMoves } from "../../../src/admin/reshard/load/planner.ts";
 import type { LoadSample } from "../../../src/admin/reshard/load/sample.ts";
 import { loadOf, type Master, sharesOf } from "../../../src/admin/reshard/slot-plan.ts";
+import { sum } from "../../../src/base/numbers.ts";
 import type { Random } from "../random.ts";
 
 export const bySlot = (valueOf: (slot: number) => number): Float64Array =>

@@ -1,7 +1,7 @@
 // A KeySink that applies what it receives to an in-process node, and records the form of each value.
+import { byteText } from "../../../src/base/byte-text.ts";
 import type { KeySink, PieceSink, SourceKey, SplittableType } from "../../../src/copy/model.ts";
 import { payloadVersion } from "../../../src/rdb/payload.ts";
-import { byteText } from "../../../src/resp/byte-text.ts";
 import type { Peer } from "../node.ts";
 
 export class ReplayingSink implements KeySink {

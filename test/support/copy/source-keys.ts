@@ -1,8 +1,8 @@
 // Builds what a source passes to a sink.
+import { bytesOf } from "../../../src/base/byte-text.ts";
+import { joinBytes } from "../../../src/base/copies.ts";
 import { OperatorError } from "../../../src/client/errors.ts";
 import type { SourceKey } from "../../../src/copy/model.ts";
-import { bytesOf } from "../../../src/resp/byte-text.ts";
-import { joinBytes } from "../../../src/resp/copies.ts";
 import { encodeRequest } from "../../../src/resp/encode.ts";
 
 export const keyOf = (name: string, expireAtMs?: number, database = 0): SourceKey => ({

@@ -1,6 +1,6 @@
 // An engine with one document reader.
+import { fromUnicode } from "../../../src/base/byte-text.ts";
 import type { IndexedDocument } from "../../../src/engine/search/model.ts";
-import { fromUnicode } from "../../../src/resp/byte-text.ts";
 import type { IndexDefinition } from "../../../src/search/definition/model.ts";
 import { parseDefinition } from "../../../src/search/definition/parse.ts";
 import { DocumentReader } from "../../../src/search/documents/reader.ts";

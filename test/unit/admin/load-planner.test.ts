@@ -1,12 +1,10 @@
 // Tests the planner of `--by load` with examples and with random workloads whose true rates are known.
 import { expect, test } from "bun:test";
-import { sum } from "../../../src/admin/text/numbers.ts";
 import { type Counters, requestsBetween } from "../../../src/admin/reshard/load/counters.ts";
 import type { LoadPlan } from "../../../src/admin/reshard/load/planner.ts";
 import { applyMoves, type Master, sumOf } from "../../../src/admin/reshard/slot-plan.ts";
-import { slotsIn } from "../../../src/cluster/bus/slot-bitmap.ts";
-import { pickSeeds, type Random, seeded } from "../../support/random.ts";
-import { repetitions, untilSoakEnds } from "../../support/repetitions.ts";
+import { sum } from "../../../src/base/numbers.ts";
+import { slotsIn } from "../../../src/base/slot-bitmap.ts";
 import {
   bySlot,
   exactSample,
@@ -15,6 +13,8 @@ import {
   planFor,
   worstDeviation,
 } from "../../support/clusters/slot-loads.ts";
+import { pickSeeds, type Random, seeded } from "../../support/random.ts";
+import { repetitions, untilSoakEnds } from "../../support/repetitions.ts";
 
 const THREE = mastersWith(1, 1, 1);
 const movedSlots = ({ moves }: LoadPlan): number[] => moves.flatMap(({ slots }) => slots);

@@ -1,7 +1,6 @@
 // Properties of the plans by slots, keys, memory and load, for random clusters and operations.
 import { describe, expect, test } from "bun:test";
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
-import { sum } from "../../../src/admin/text/numbers.ts";
 import { LOAD_TOLERANCE } from "../../../src/admin/reshard/load/sample.ts";
 import { fitMoves } from "../../../src/admin/reshard/memory/fitting.ts";
 import { type Measure, MEASURES } from "../../../src/admin/reshard/operation.ts";
@@ -18,9 +17,8 @@ import {
   type SlotMove,
   sumOf,
 } from "../../../src/admin/reshard/slot-plan.ts";
-import { rangesOf, slotsIn } from "../../../src/cluster/bus/slot-bitmap.ts";
-import { pickSeeds, type Random, seeded } from "../../support/random.ts";
-import { repetitions, untilSoakEnds } from "../../support/repetitions.ts";
+import { sum } from "../../../src/base/numbers.ts";
+import { rangesOf, slotsIn } from "../../../src/base/slot-bitmap.ts";
 import {
   bySlot,
   exactSample,
@@ -28,6 +26,8 @@ import {
   planFor,
   worstDeviation,
 } from "../../support/clusters/slot-loads.ts";
+import { pickSeeds, type Random, seeded } from "../../support/random.ts";
+import { repetitions, untilSoakEnds } from "../../support/repetitions.ts";
 
 const OPERATIONS = ["rebalance", "add-node", "drain"] as const;
 type Operation = (typeof OPERATIONS)[number];

@@ -2,10 +2,10 @@
 import { expect, test } from "bun:test";
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import { rangesText } from "../../../src/admin/node-view.ts";
-import { duration } from "../../../src/admin/text/numbers.ts";
 import { progressOf } from "../../../src/admin/operator-ui.ts";
 import type { Master } from "../../../src/admin/reshard/slot-plan.ts";
 import { moveText, planTable } from "../../../src/admin/reshard/texts.ts";
+import { duration } from "../../../src/base/numbers.ts";
 import { progressLine } from "../../../src/cli/terminal-ui.ts";
 
 test("a plan shows each master's slots and keys before and after", () => {

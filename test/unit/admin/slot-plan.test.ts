@@ -1,15 +1,15 @@
 // Tests the plans by size for common cases. plan-properties.test.ts covers random clusters.
 import { describe, expect, test } from "bun:test";
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
-import { rangesOf, rangeText, type SlotRange } from "../../../src/cluster/bus/slot-bitmap.ts";
 import { countSlots, splitSlots } from "../../../src/admin/node-view.ts";
+import { planMoves } from "../../../src/admin/reshard/size/planner.ts";
 import {
   splitIntoBatches,
   loadOf,
   type Master,
   type SlotMove,
 } from "../../../src/admin/reshard/slot-plan.ts";
-import { planMoves } from "../../../src/admin/reshard/size/planner.ts";
+import { rangesOf, rangeText, type SlotRange } from "../../../src/base/slot-bitmap.ts";
 
 const UNIFORM_LOADS = new Float64Array(SLOT_COUNT).fill(1);
 

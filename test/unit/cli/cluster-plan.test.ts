@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { planCluster } from "../../../src/cli/cluster/cluster-plan.ts";
 import { configure } from "../../../src/config/start.ts";
-import { makeNodeConfiguration } from "../../../src/launch/node-directories.ts";
+import { makeNodeConfiguration } from "../../../src/local-cluster/node-directories.ts";
 import { Scope } from "../../support/cleanup.ts";
 import { tempDir } from "../../support/temp.ts";
 

@@ -1,13 +1,13 @@
 // The URLs, login flags and selection flags of the commands that copy data.
 import { describe, expect, test } from "bun:test";
 import { connectionHint } from "../../../src/admin/text/connection-hints.ts";
+import { bytesOf } from "../../../src/base/byte-text.ts";
 import { readServer } from "../../../src/cli/command-line/connection.ts";
 import { Flags } from "../../../src/cli/command-line/flags.ts";
 import { parseServerUrl } from "../../../src/cli/command-line/server-url.ts";
 import { mixUpOf } from "../../../src/cli/copy/arguments.ts";
 import { readSelection } from "../../../src/cli/copy/command.ts";
 import { readPlaces } from "../../../src/cli/copy/verify.ts";
-import { bytesOf } from "../../../src/resp/byte-text.ts";
 
 const flagsOf = (text: string): Flags => new Flags("import", text.split(" ").filter(Boolean));
 

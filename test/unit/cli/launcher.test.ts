@@ -2,11 +2,11 @@
 import { expect, test } from "bun:test";
 import { existsSync, mkdirSync, statSync, writeFileSync } from "node:fs";
 import { relative } from "node:path";
-import { provideCertificates } from "../../../src/launch/local-tls.ts";
-import { makeNodeConfiguration } from "../../../src/launch/node-directories.ts";
 import { planCluster } from "../../../src/cli/cluster/cluster-plan.ts";
 import { Launcher } from "../../../src/cli/cluster/launcher.ts";
 import { configure } from "../../../src/config/start.ts";
+import { provideCertificates } from "../../../src/local-cluster/local-tls.ts";
+import { makeNodeConfiguration } from "../../../src/local-cluster/node-directories.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { tempDir } from "../../support/temp.ts";
 import { TestCa } from "../../support/tls.ts";

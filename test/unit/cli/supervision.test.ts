@@ -3,7 +3,7 @@
 import { expect, test } from "bun:test";
 import { parseView } from "../../../src/admin/node-view.ts";
 import { RestartLimiter } from "../../../src/cli/cluster/restarts.ts";
-import { awaitsTakeover } from "../../../src/launch/restart-policy.ts";
+import { awaitsTakeover } from "../../../src/local-cluster/restart-policy.ts";
 
 test("restarts are limited within a sliding window", () => {
   const restarts = new RestartLimiter(3, 10_000);

@@ -1,7 +1,7 @@
 // Tests the checkpoint of the cluster state. The checkpoint undoes the changes that an event or command made
 // if nodes.conf cannot be saved.
 import { expect, test } from "bun:test";
-import { slotRanges } from "../../../src/cluster/bus/slot-bitmap.ts";
+import { slotRanges } from "../../../src/base/slot-bitmap.ts";
 import { takeCheckpoint } from "../../../src/cluster/checkpoint.ts";
 import { type ClusterState, PersistedState } from "../../../src/cluster/state.ts";
 import { B, C, D, OneNode, THREE_MASTERS } from "./one-node.ts";

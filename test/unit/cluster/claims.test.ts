@@ -1,10 +1,10 @@
 // Tests that a node does not defend a peer's slots on the basis of an outdated slot claim. To defend a slot
 // is to reject another node's claim to the slot and to send that node an UPDATE message.
 import { expect, test } from "bun:test";
+import { addSlot, emptyBitmap } from "../../../src/base/slot-bitmap.ts";
 import { FLAG_REPLICA } from "../../../src/cluster/bus/message.ts";
-import { addSlot, emptyBitmap } from "../../../src/cluster/bus/slot-bitmap.ts";
-import { ScriptedNode, pong } from "./scripted-node.ts";
 import { A, AS_REPLICA, B, C, D, THREE_MASTERS } from "./one-node.ts";
+import { ScriptedNode, pong } from "./scripted-node.ts";
 
 /** The node under test is A. In the last known state, B owns slot 1 and C owns all other slots. */
 const CONF = [

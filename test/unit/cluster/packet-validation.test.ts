@@ -1,14 +1,14 @@
 // Tests the validation of cluster bus packets: well-formed packets with invalid contents, frame size limits,
 // and the timeout for connections from unknown peers.
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
+import { emptyBitmap } from "../../../src/base/slot-bitmap.ts";
 import { encodeMessage } from "../../../src/cluster/bus/codec.ts";
 import { FrameDecoder, UNKNOWN_PEER_FRAME_LIMIT } from "../../../src/cluster/bus/frames.ts";
 import type { Body, BusMessage, GossipEntry, Header } from "../../../src/cluster/bus/message.ts";
 import { formatNodesConf, parseNodesConf } from "../../../src/cluster/nodes-conf.ts";
 import { describeInfo } from "../../../src/cluster/requests/replies.ts";
-import { emptyBitmap } from "../../../src/cluster/bus/slot-bitmap.ts";
-import { B, OneNode, THREE_MASTERS } from "./one-node.ts";
 import { feed } from "../../support/bus/frames.ts";
+import { B, OneNode, THREE_MASTERS } from "./one-node.ts";
 
 // The test of the node table's limit creates thousands of nodes, which is slow on a busy machine.
 setDefaultTimeout(30_000);

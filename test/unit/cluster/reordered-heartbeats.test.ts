@@ -1,7 +1,7 @@
 // Each peer has its own links, and up to two, so a node can read the heartbeats of a failover in any order.
 import { describe, expect, test } from "bun:test";
+import { addSlot } from "../../../src/base/slot-bitmap.ts";
 import { FLAG_MASTER, FLAG_REPLICA } from "../../../src/cluster/bus/message.ts";
-import { addSlot } from "../../../src/cluster/bus/slot-bitmap.ts";
 import { A, B, C, D, THREE_MASTERS } from "./one-node.ts";
 import { pong, ScriptedNode } from "./scripted-node.ts";
 

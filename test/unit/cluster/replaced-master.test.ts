@@ -1,11 +1,11 @@
 // Tests what a master does with its slots and keys after its promoted replica, or another master, has claimed
 // its slots.
 import { expect, test } from "bun:test";
+import { addSlot, emptyBitmap } from "../../../src/base/slot-bitmap.ts";
 import { FLAG_MASTER } from "../../../src/cluster/bus/message.ts";
-import { addSlot, emptyBitmap } from "../../../src/cluster/bus/slot-bitmap.ts";
 import { isMaster } from "../../../src/cluster/node.ts";
-import { ScriptedNode, pong } from "./scripted-node.ts";
 import { A, B, D, THREE_MASTERS } from "./one-node.ts";
+import { ScriptedNode, pong } from "./scripted-node.ts";
 
 const SLOT = 5;
 

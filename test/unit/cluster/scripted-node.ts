@@ -1,11 +1,11 @@
 // Test fixture: one cluster state machine whose peers are scripted by the test, so that a test can trigger
 // any single decision.
-import type { ClusterEffect } from "../../../src/cluster/events.ts";
+import { byteText, bytesOf } from "../../../src/base/byte-text.ts";
 import type { Body, GossipEntry, Header } from "../../../src/cluster/bus/message.ts";
 import { KINDS } from "../../../src/cluster/failover/write-acks/messages.ts";
+import type { ClusterEffect } from "../../../src/cluster/events.ts";
 import { hasFailed, isSuspected } from "../../../src/cluster/node.ts";
 import type { ClusterOptions } from "../../../src/cluster/options.ts";
-import { byteText, bytesOf } from "../../../src/resp/byte-text.ts";
 import { OneNode } from "./one-node.ts";
 
 const TIMEOUT_MS = 1000;

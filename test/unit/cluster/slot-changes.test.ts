@@ -1,14 +1,14 @@
 // Checks incrementally maintained slot state against a full recomputation: each node's slot text in CLUSTER
 // NODES, the table of served slots, and slot ownership after a claim.
 import { expect, test } from "bun:test";
-import type { BusMessage, SlotBitmap } from "../../../src/cluster/bus/message.ts";
+import { addSlot, countSlots, hasSlot, removeSlot, type SlotBitmap } from "../../../src/base/slot-bitmap.ts";
+import type { BusMessage } from "../../../src/cluster/bus/message.ts";
 import { FLAG_MASTER } from "../../../src/cluster/bus/message.ts";
+import { takeCheckpoint, takeSlotCheckpoint } from "../../../src/cluster/checkpoint.ts";
 import { type ClusterNode, isMaster } from "../../../src/cluster/node.ts";
 import { describeNodes } from "../../../src/cluster/nodes-conf.ts";
 import { DEFAULT_OPTIONS } from "../../../src/cluster/options.ts";
-import { takeCheckpoint, takeSlotCheckpoint } from "../../../src/cluster/checkpoint.ts";
 import { RouteTable } from "../../../src/cluster/route.ts";
-import { addSlot, countSlots, hasSlot, removeSlot } from "../../../src/cluster/bus/slot-bitmap.ts";
 import { ClusterState } from "../../../src/cluster/state.ts";
 import { Random } from "../../support/random.ts";
 import { A, B, C, OneNode, THREE_MASTERS } from "./one-node.ts";

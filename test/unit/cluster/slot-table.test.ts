@@ -1,7 +1,7 @@
 // Tests copy-on-write of slot bitmaps. A node and a bus message may share a bitmap, and a change to the
 // node's slots must not affect the message.
 import { expect, test } from "bun:test";
-import { hasSlot } from "../../../src/cluster/bus/slot-bitmap.ts";
+import { hasSlot } from "../../../src/base/slot-bitmap.ts";
 import { adoptSlots, shareSlots } from "../../../src/cluster/slot-table.ts";
 import type { ClusterState } from "../../../src/cluster/state.ts";
 import { B, C, OneNode, THREE_MASTERS } from "./one-node.ts";

@@ -2,10 +2,10 @@
 // change) is rolled back, and the node makes no further such decision until a save succeeds. Information
 // received from peers is kept.
 import { describe, expect, test } from "bun:test";
-import type { ClusterEffect } from "../../../src/cluster/events.ts";
+import { addSlot } from "../../../src/base/slot-bitmap.ts";
 import type { Body, BusMessage } from "../../../src/cluster/bus/message.ts";
+import type { ClusterEffect } from "../../../src/cluster/events.ts";
 import { formatNodesConf } from "../../../src/cluster/nodes-conf.ts";
-import { addSlot } from "../../../src/cluster/bus/slot-bitmap.ts";
 import type { ClusterState } from "../../../src/cluster/state.ts";
 import { A, AS_REPLICA, B, C, D, OneNode, THREE_MASTERS } from "./one-node.ts";
 

@@ -1,11 +1,11 @@
 // Tests the parsing of configuration files and command-line directives at startup, and the error messages for
 // invalid input.
 import { describe, expect, test } from "bun:test";
+import { quote, quoteIfNeeded, splitWords } from "../../../src/base/words.ts";
+import { argumentOf, readArguments } from "../../../src/config/arguments.ts";
 import { Config } from "../../../src/config/config.ts";
 import { DIRECTIVES } from "../../../src/config/directives.ts";
-import { argumentOf, readArguments } from "../../../src/config/arguments.ts";
 import { editDistance, nearest } from "../../../src/config/nearest.ts";
-import { quote, quoteIfNeeded, splitWords } from "../../../src/resp/words.ts";
 import { rewriteConfiguration } from "../../../src/config/rewrite.ts";
 import {
   accept,

@@ -3,10 +3,10 @@
 import { describe, expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { fromUnicode } from "../../../src/resp/byte-text.ts";
+import { fromUnicode } from "../../../src/base/byte-text.ts";
+import { rewriteConfiguration } from "../../../src/config/rewrite.ts";
 import { readSettingsFile } from "../../../src/proxy/config/file.ts";
 import type { PoolSettings } from "../../../src/proxy/config/settings.ts";
-import { rewriteConfiguration } from "../../../src/config/rewrite.ts";
 import { readState } from "../../../src/server/sentinel/role.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { accept, failure, fromFile, start } from "../../support/config/configuration.ts";

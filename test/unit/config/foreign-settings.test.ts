@@ -2,8 +2,8 @@
 import { expect, test } from "bun:test";
 import { parseAclFile } from "../../../src/acl/acl-file.ts";
 import { environment } from "../../../src/admin/users/definitions.ts";
+import { fromUnicode } from "../../../src/base/byte-text.ts";
 import { rewriteConfiguration } from "../../../src/config/rewrite.ts";
-import { fromUnicode } from "../../../src/resp/byte-text.ts";
 import { failure, fromFile } from "../../support/config/configuration.ts";
 
 test.each([

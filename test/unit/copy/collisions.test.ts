@@ -1,9 +1,9 @@
 // Tests the search for keys that merged databases share.
 import { expect, test } from "bun:test";
+import { bytesOf } from "../../../src/base/byte-text.ts";
 import type { KeySource } from "../../../src/copy/model.ts";
 import { CollisionSearch } from "../../../src/copy/restore/collisions.ts";
 import { Selection, type SelectionOptions } from "../../../src/copy/selection.ts";
-import { bytesOf } from "../../../src/resp/byte-text.ts";
 
 /** @param databases the keys of databases 0, 1 and so on */
 function searchOf(databases: readonly string[][], options: SelectionOptions): CollisionSearch {

@@ -1,12 +1,12 @@
 // Decodes DUMP payloads in every encoding, and compares the result with a node that has restored them.
 import { describe, expect, test } from "bun:test";
+import { bytesOf } from "../../../src/base/byte-text.ts";
+import { VERSION } from "../../../src/config/version.ts";
 import { rdbVersionOf } from "../../../src/copy/rdb-versions.ts";
 import { NO_VALUES } from "../../../src/copy/sinks.ts";
 import { ValueDecoder } from "../../../src/copy/source/values.ts";
 import { measurePayload } from "../../../src/copy/target/payload-size.ts";
-import { VERSION } from "../../../src/config/version.ts";
 import { LzfStream } from "../../../src/rdb/lzf-stream.ts";
-import { bytesOf } from "../../../src/resp/byte-text.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { ReplayingSink } from "../../support/copy/replaying-sink.ts";
 import { bareNode, Peer } from "../../support/node.ts";

@@ -1,11 +1,11 @@
 import { expect, test } from "bun:test";
+import { bytesOf } from "../../../src/base/byte-text.ts";
 import type { Row } from "../../../src/commands/table.ts";
 import { Args } from "../../../src/engine/args.ts";
 import type { Log } from "../../../src/io/serving/log.ts";
 import type { ShardLink } from "../../../src/proxy/upstream/link.ts";
 import { deliverReply, type ReplyReceiver } from "../../../src/proxy/upstream/reply-collector.ts";
 import { ScriptCache } from "../../../src/proxy/upstream/script-cache.ts";
-import { bytesOf } from "../../../src/resp/byte-text.ts";
 
 const destination = {};
 

@@ -1,10 +1,10 @@
 // Tests that a link sends a restricted user's scripts only to a shard that applies the user's rules.
 import { expect, test } from "bun:test";
+import { byteText } from "../../../src/base/byte-text.ts";
 import { Log } from "../../../src/io/serving/log.ts";
 import { readSettings } from "../../../src/proxy/config/settings.ts";
 import { FixedShards } from "../../../src/proxy/upstream/fixed-shards.ts";
 import { sendRequest } from "../../../src/proxy/upstream/reply-collector.ts";
-import { byteText } from "../../../src/resp/byte-text.ts";
 import { encodeRequest } from "../../../src/resp/encode.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { freePorts } from "../../support/ports.ts";

@@ -2,13 +2,13 @@
 import { expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { bytesOf, byteText } from "../../../src/base/byte-text.ts";
 import { OperatorError } from "../../../src/client/errors.ts";
 import { RdbKeys } from "../../../src/copy/source/rdb-keys.ts";
 import { ValueDecoder } from "../../../src/copy/source/values.ts";
 import { listpackElements } from "../../../src/rdb/listpack.ts";
 import { RdbReader } from "../../../src/rdb/reader.ts";
 import type { RdbValue } from "../../../src/rdb/sink.ts";
-import { bytesOf, byteText } from "../../../src/resp/byte-text.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { ReplayingSink } from "../../support/copy/replaying-sink.ts";
 import { bareNode, loadDump, Peer } from "../../support/node.ts";

@@ -1,7 +1,7 @@
 // Tests the RESP2 reply parser that slotmesh uses when it acts as a client.
 import { heapStats } from "bun:jsc";
 import { expect, test } from "bun:test";
-import { bytesOf, byteText } from "../../../src/resp/byte-text.ts";
+import { bytesOf, byteText } from "../../../src/base/byte-text.ts";
 import { ReplyError } from "../../../src/resp/errors.ts";
 import { ReplyReader, type ReplyValue } from "../../../src/resp/reply-reader.ts";
 

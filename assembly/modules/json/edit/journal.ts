@@ -11,9 +11,9 @@
 import { REFUSED_OUT_OF_MEMORY } from "../../../abi";
 import { Bytes } from "../../../base/bytes";
 import { Scratch } from "../../../heap/scratch";
+import { Budget } from "../budget";
 import { compactIfNeeded } from "../tree/copy";
 import { Document } from "../tree/document";
-import { Budget } from "../budget";
 
 /** The saved bytes are a document's record. */
 const TRACKED: u32 = 0;

@@ -1,13 +1,13 @@
 // Applies a JSON merge patch (RFC 7396). See values.ts for the conventions.
+import { Budget } from "../budget";
 import { Cell, Cells, NULL, TAG_OBJECT } from "../tree/cell";
 import { Document } from "../tree/document";
+import { DELIMITER_BYTES } from "../tree/measure";
 import { Index, NOT_FOUND, findMember } from "../tree/members";
 import { Container, ObjectNode, StringNode } from "../tree/nodes";
-import { Budget } from "../budget";
 import { Journal } from "./journal";
 import { addMember, removeMember } from "./objects";
 import { discard, makeRoom, setValue } from "./values";
-import { DELIMITER_BYTES } from "../tree/measure";
 
 /** The cost of one lookup, apart from its key. */
 const LOOKUP_BYTES: u32 = 16;

@@ -5,13 +5,13 @@
 // number of containers around it. A new value is a cell of another document, `source`.
 import { REFUSED_OUT_OF_MEMORY } from "../../../abi";
 import { Bytes } from "../../../base/bytes";
+import { Budget } from "../budget";
 import { MAX_DEPTH, MAX_TEXT_BYTES, refuseDepth, refuseSize } from "../limits";
 import { Cell, Cells, TAG_STRING } from "../tree/cell";
 import { copyValue } from "../tree/copy";
 import { Document } from "../tree/document";
 import { Measure, scalarNodeBytes, DELIMITER_BYTES } from "../tree/measure";
 import { StringNode } from "../tree/nodes";
-import { Budget } from "../budget";
 import { Journal } from "./journal";
 
 /** Checks the limits for new content, and reserves `nodeBytes`. */

@@ -2,8 +2,8 @@
 import { REFUSED_OUT_OF_MEMORY, STATE_PROTOCOL } from "../../../abi";
 import { parseDouble, parsedDouble } from "../../../base/double";
 import { NO_ID } from "../../../columns/rows";
-import { VECTOR_NO_MEMORY, VECTOR_OVERDUE } from "../../../vector/query";
 import { Candidates } from "../../../heap/queue";
+import { VECTOR_NO_MEMORY, VECTOR_OVERDUE } from "../../../vector/query";
 import { Args, isWord } from "../../../wire/args";
 import { Cause, Refusal, refuse } from "../../../wire/refusal";
 import { replyArray, replyMap, replyShortDouble } from "../../../wire/reply";

@@ -1,9 +1,9 @@
 // VADD, VREM and VSETATTR. They return the number of changes, or a refusal. Like Redis's, they publish no keyspace events.
 import { REFUSED_ARITY, REFUSED_OUT_OF_MEMORY, REFUSED_WRONG_TYPE } from "../../../abi";
+import { NO_ID } from "../../../columns/rows";
 import { free } from "../../../heap/heap";
 import { deleteKey } from "../../../keyspace/access";
 import { noteChange, recordOf } from "../../../kinds/extended";
-import { NO_ID } from "../../../columns/rows";
 import { createItem } from "../../../table/item";
 import { Args, isWord } from "../../../wire/args";
 import { Cause, refuse } from "../../../wire/refusal";

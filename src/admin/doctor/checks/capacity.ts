@@ -1,6 +1,6 @@
 // Checks how close the nodes and their hosts are to their limits of memory and connections.
+import { percent } from "../../../base/numbers.ts";
 import { keyCountsIn, numberIn } from "../../../resp/info-fields.ts";
-import { percent } from "../../text/numbers.ts";
 import { evictableIn, exemptIn } from "../../pinned/eviction.ts";
 import { type NodeFacts, servingShards, type DoctorSurvey } from "../facts.ts";
 import type { Severity } from "../model.ts";

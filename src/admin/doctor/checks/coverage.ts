@@ -1,6 +1,6 @@
 // Reports what the survey could not read, so that a missing finding is not mistaken for a passed check.
+import { count } from "../../../base/numbers.ts";
 import { numberIn } from "../../../resp/info-fields.ts";
-import { count } from "../../text/numbers.ts";
 import { type OptionalRequest, type DoctorSurvey } from "../facts.ts";
 import { type Draft, listOf } from "./draft.ts";
 

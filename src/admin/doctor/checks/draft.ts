@@ -1,5 +1,5 @@
 // The output of a check, and phrases that several checks use.
-import { count } from "../../text/numbers.ts";
+import { count } from "../../../base/numbers.ts";
 import type { NodeFacts } from "../facts.ts";
 import type { Finding } from "../model.ts";
 

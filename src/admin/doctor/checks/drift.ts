@@ -1,12 +1,12 @@
 // Checks whether the nodes have the same settings, users and version.
+import { count } from "../../../base/numbers.ts";
 import { isSecretDirective } from "../../../config/config.ts";
 import type { Name } from "../../../config/directives.ts";
 import { serverIn } from "../../../resp/info-fields.ts";
-import { count } from "../../text/numbers.ts";
+import { PINNED_DIRECTIVE } from "../../pinned/databases.ts";
 import type { NodeFacts, DoctorSurvey } from "../facts.ts";
 import type { Severity } from "../model.ts";
 import { type Draft, listOf, subject } from "./draft.ts";
-import { PINNED_DIRECTIVE } from "../../pinned/databases.ts";
 
 /** The settings whose difference is dangerous, each with the consequence. */
 const RISKS: { readonly [N in Name]?: readonly [severity: Severity, consequence: string] } = {

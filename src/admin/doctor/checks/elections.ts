@@ -1,6 +1,6 @@
 // Explains why no replica replaces a master that is down.
+import { count } from "../../../base/numbers.ts";
 import { numberIn } from "../../../resp/info-fields.ts";
-import { count } from "../../text/numbers.ts";
 import { isRunning, type NodeFacts, type DoctorSurvey } from "../facts.ts";
 import { type Draft, subject } from "./draft.ts";
 import { cannotJoinElection, lostMastersRemedy } from "./last-copies.ts";

@@ -1,5 +1,5 @@
 // Checks whether the cluster survives the loss of any one failure domain.
-import { count } from "../../text/numbers.ts";
+import { count } from "../../../base/numbers.ts";
 import { findViolations } from "../../placement/violations.ts";
 import { isRunning, isWorking, type NodeFacts, type DoctorSurvey } from "../facts.ts";
 import { type Draft, listOf, subject } from "./draft.ts";

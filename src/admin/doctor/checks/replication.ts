@@ -1,7 +1,7 @@
 // Checks whether each shard has enough working replicas.
-import { numberIn } from "../../../resp/info-fields.ts";
+import { count, sizeText } from "../../../base/numbers.ts";
 import { modulesText, typesText } from "../../../rdb/module-types.ts";
-import { count, sizeText } from "../../text/numbers.ts";
+import { numberIn } from "../../../resp/info-fields.ts";
 import { countOnline } from "../../health/health.ts";
 import { MAX_LAG_MS } from "../../health/measure.ts";
 import {

@@ -1,6 +1,6 @@
 // Checks certificates, and the authentication of clients, replicas and the cluster bus.
+import { count } from "../../../base/numbers.ts";
 import { isLoopbackBind } from "../../../io/serving/addresses.ts";
-import { count } from "../../text/numbers.ts";
 import type { NodeFacts, DoctorSurvey } from "../facts.ts";
 import { type Draft, listOf, subject } from "./draft.ts";
 

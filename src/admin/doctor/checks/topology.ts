@@ -1,9 +1,9 @@
 // Checks whether the cluster serves all slots now, and whether its nodes agree.
-import { rangesOf } from "../../../cluster/bus/slot-bitmap.ts";
-import { count } from "../../text/numbers.ts";
-import { ownersOf } from "../../slot-owners.ts";
+import { count } from "../../../base/numbers.ts";
+import { rangesOf } from "../../../base/slot-bitmap.ts";
 import { countSlots, rangesText, unfilledSlotsOf } from "../../node-view.ts";
 import { isPinning } from "../../pinned/databases.ts";
+import { ownersOf } from "../../slot-owners.ts";
 import type { NodeFacts, DoctorSurvey } from "../facts.ts";
 import { type Draft, listOf, subject } from "./draft.ts";
 import { hasKeys, isFilling, lostMastersRemedy } from "./last-copies.ts";

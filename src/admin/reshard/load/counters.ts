@@ -1,9 +1,9 @@
 // Derives the requests per slot from two readings of a master's counters. Requests are the unit of load because
 // `cpu-usec` is wall-clock time: one preemption adds more to a slot than thousands of commands do.
+import { sum } from "../../../base/numbers.ts";
 import { OperatorError } from "../../../client/errors.ts";
 import { readInfo } from "../../../client/info.ts";
 import { numberIn } from "../../../resp/info-fields.ts";
-import { sum } from "../../text/numbers.ts";
 import type { LiveNode } from "../../live-cluster.ts";
 import { readSlotMetric, type SlotReading } from "../../slot-stats.ts";
 

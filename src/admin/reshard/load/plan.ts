@@ -1,6 +1,6 @@
 // Turns a load sample into a plan for the operator: measures the sizes that the planner needs, and explains what
 // limits the result.
-import { count, percent, sum } from "../../text/numbers.ts";
+import { count, percent, sum } from "../../../base/numbers.ts";
 import type { LiveCluster } from "../../live-cluster.ts";
 import { Capacity, SAFE_FILL } from "../memory/capacity.ts";
 import { fitMoves } from "../memory/fitting.ts";

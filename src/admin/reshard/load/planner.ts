@@ -5,8 +5,8 @@
 // 3. Masters above their goal give away the slots with the most requests per byte.
 //
 // If the result fragments the slot map, the planner starts again and ranks blocks of adjacent slots together.
-import { slotsIn } from "../../../cluster/bus/slot-bitmap.ts";
-import { sum } from "../../text/numbers.ts";
+import { sum } from "../../../base/numbers.ts";
+import { slotsIn } from "../../../base/slot-bitmap.ts";
 import {
   applyMoves,
   countRanges,

@@ -1,6 +1,6 @@
 // A sample of the requests per slot, and the conclusions that it supports despite its noise.
 import { SLOT_COUNT } from "../../../../assembly/abi.ts";
-import { sum } from "../../text/numbers.ts";
+import { sum } from "../../../base/numbers.ts";
 import { loadOf, type Master, sharesOf, sumOf } from "../slot-plan.ts";
 
 /** Allowed deviation from a master's share of the requests, as a fraction. */

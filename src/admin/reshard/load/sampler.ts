@@ -1,13 +1,13 @@
 // Samples the requests per slot of a running cluster. Slot statistics are off by default, so the sampler enables
 // them while it is in use.
 import { SLOT_COUNT } from "../../../../assembly/abi.ts";
+import { count } from "../../../base/numbers.ts";
+import { slotsIn } from "../../../base/slot-bitmap.ts";
 import { NodeReplyError, OperatorError } from "../../../client/errors.ts";
-import { slotsIn } from "../../../cluster/bus/slot-bitmap.ts";
 import { Sequence } from "../../../io/clock.ts";
-import { count } from "../../text/numbers.ts";
-import type { OperatorUi } from "../../operator-ui.ts";
 import type { LiveCluster } from "../../live-cluster.ts";
 import { type NodeLine, viewOf } from "../../node-view.ts";
+import type { OperatorUi } from "../../operator-ui.ts";
 import { enableLoadStats, SLOT_STATS_DIRECTIVE } from "../../slot-stats.ts";
 import type { SlotSurvey } from "../survey.ts";
 import { type Counters, readCounters, requestsBetween } from "./counters.ts";

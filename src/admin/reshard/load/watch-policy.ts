@@ -1,7 +1,7 @@
 // Decides when `slotmesh rebalance --watch` acts, and which slots it must leave in place. A state machine
 // without I/O: samples, failures and time go in, and decisions come out.
-import { rangeText, slotsIn } from "../../../cluster/bus/slot-bitmap.ts";
-import { sum } from "../../text/numbers.ts";
+import { sum } from "../../../base/numbers.ts";
+import { rangeText, slotsIn } from "../../../base/slot-bitmap.ts";
 import type { Master } from "../slot-plan.ts";
 import { imbalancesOf, isConclusive, type LoadSample, mergeSamples } from "./sample.ts";
 

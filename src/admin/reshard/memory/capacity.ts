@@ -1,6 +1,6 @@
 // Checks that the data of a plan fits its targets and their replicas, and explains with figures if it does not.
+import { sizeText } from "../../../base/numbers.ts";
 import { ignoreErrorReply, OperatorError } from "../../../client/errors.ts";
-import { sizeText } from "../../text/numbers.ts";
 import { isAlive, type LiveCluster, type LiveNode } from "../../live-cluster.ts";
 import type { NodeLine } from "../../node-view.ts";
 import { receivedBy, type SlotMove } from "../slot-plan.ts";

@@ -1,13 +1,13 @@
 // Measures the memory of each slot of a master: from its slot statistics, or else from a sample of its keys.
+import { bytesOf } from "../../../base/byte-text.ts";
+import { sum } from "../../../base/numbers.ts";
 import { ignoreErrorReply } from "../../../client/errors.ts";
-import { bytesOf } from "../../../resp/byte-text.ts";
-import { sum } from "../../text/numbers.ts";
 import type { LiveNode } from "../../live-cluster.ts";
+import { pinnedKeysIn, readPinnedInfo } from "../../pinned/databases.ts";
 import { readSlotMetric } from "../../slot-stats.ts";
 import { groupBySize, sumOf } from "../slot-plan.ts";
 import { keysInSlot } from "../transfer/key-sender.ts";
 import { readMemory } from "./node-memory.ts";
-import { pinnedKeysIn, readPinnedInfo } from "../../pinned/databases.ts";
 
 /** slotmesh measures this many keys in about a second, well within the reply timeout. */
 const MAX_KEYS_PER_MEASUREMENT = 1_000_000;

@@ -1,7 +1,7 @@
 // The working state of a plan by size: which master has which slots, and how much load each master should have.
 // Slots without load are left out.
 import { SLOT_COUNT } from "../../../../assembly/abi.ts";
-import { slotsIn } from "../../../cluster/bus/slot-bitmap.ts";
+import { slotsIn } from "../../../base/slot-bitmap.ts";
 import { type Master, type MemoryLimits, sumOf } from "../slot-plan.ts";
 
 /** Allowed deviation from a master's goal, as a fraction, because key counts fluctuate. */

@@ -5,7 +5,7 @@
 //    only when none does, so a second run has nothing to do.
 // 3. Empty slots stay, unless they lie inside a moving range, their master is leaving, or a master has no slots.
 import { SLOT_COUNT } from "../../../../assembly/abi.ts";
-import { rangesOf, type SlotRange, slotsIn } from "../../../cluster/bus/slot-bitmap.ts";
+import { rangesOf, type SlotRange, slotsIn } from "../../../base/slot-bitmap.ts";
 import {
   applyMoves,
   loadOf,

@@ -1,7 +1,7 @@
 // Runs one atomic slot migration. The masters transfer the data; this code only starts the migration and polls
 // its status, so an interrupted command leaves nothing to repair.
+import { rangesOf, rangeWords } from "../../../base/slot-bitmap.ts";
 import { ignoreLoading, OperatorError } from "../../../client/errors.ts";
-import { rangesOf, rangeWords } from "../../../cluster/bus/slot-bitmap.ts";
 import { backoff, pollUntil } from "../../../io/time/polling.ts";
 import type { LiveNode } from "../../live-cluster.ts";
 import { activeTasksOf, exportsIn, type Job, jobsIn, MAX_IMPORT_RETRIES, tasksIn } from "../jobs.ts";

@@ -6,8 +6,8 @@
 //
 // Each step is pipelined for the whole group. After a failure, only a slot with keys on both nodes stays open.
 // Clients still reach all of its keys, and moving the slot again continues with step 2.
+import { rangesOf } from "../../../base/slot-bitmap.ts";
 import { ignoreLoading, NodeReplyError, OperatorError } from "../../../client/errors.ts";
-import { rangesOf } from "../../../cluster/bus/slot-bitmap.ts";
 import { pollUntil } from "../../../io/time/polling.ts";
 import type { ReplyValue } from "../../../resp/reply-reader.ts";
 import type { LiveNode } from "../../live-cluster.ts";

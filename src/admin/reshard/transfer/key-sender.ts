@@ -1,12 +1,12 @@
 // Sends the keys of open slots from the source to the target with MIGRATE.
 import { DEFAULT_USER } from "../../../acl/users.ts";
+import { bytesOf } from "../../../base/byte-text.ts";
+import { escapeStart } from "../../../base/key-text.ts";
 import { ignoreErrorReply, NodeReplyError, OperatorError } from "../../../client/errors.ts";
-import { bytesOf } from "../../../resp/byte-text.ts";
 import type { Part } from "../../../resp/encode.ts";
 import { LiveNode } from "../../live-cluster.ts";
 import { viewOf } from "../../node-view.ts";
 import { readSettings } from "../../settings/node-settings.ts";
-import { escapeStart } from "../../text/key-text.ts";
 import { groupBySize } from "../slot-plan.ts";
 
 const KEYS_PER_REQUEST = 100;

@@ -6,21 +6,21 @@ import {
   RDB_VERSION_SHARED,
   RDB_VERSION_VALKEY,
 } from "../../../../assembly/rdb/format.ts";
+import { bytesOf } from "../../../base/byte-text.ts";
+import { count } from "../../../base/numbers.ts";
 import { ignoreErrorReply } from "../../../client/errors.ts";
 import { readInfo } from "../../../client/info.ts";
 import { type ModuleType, moduleTypeNamed, SERIES_TYPE } from "../../../rdb/module-types.ts";
 import { payloadVersion } from "../../../rdb/payload.ts";
-import { bytesOf } from "../../../resp/byte-text.ts";
 import type { Part } from "../../../resp/encode.ts";
 import { attributesIn, otherDatabasesIn } from "../../../resp/info-fields.ts";
-import { count } from "../../text/numbers.ts";
 import type { LiveNode } from "../../live-cluster.ts";
+import { isPinning, readPinnedInfo } from "../../pinned/databases.ts";
 import { readSettings } from "../../settings/node-settings.ts";
 import { mayHaveRules, missingTypes, readTypesInUse } from "../../type-support.ts";
 import { groupBySize } from "../slot-plan.ts";
 import type { MoveEnd, Pair } from "./dialect.ts";
 import { keysInSlot, keyText } from "./key-sender.ts";
-import { isPinning, readPinnedInfo } from "../../pinned/databases.ts";
 
 /** Limits the time that the search for unsupported values takes for one move. */
 const MAX_KEYS_EXAMINED = 100_000;

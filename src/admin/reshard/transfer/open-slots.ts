@@ -1,5 +1,5 @@
 // Reads the slots that a master has open for a key-by-key migration.
-import { slotsIn } from "../../../cluster/bus/slot-bitmap.ts";
+import { slotsIn } from "../../../base/slot-bitmap.ts";
 import { readClusterNodes } from "../../listed-secrets.ts";
 import type { LiveNode } from "../../live-cluster.ts";
 import { type NodeView, parseView } from "../../node-view.ts";

@@ -3,8 +3,8 @@
 // profile once per link, and afterwards refers to it by number (see gossip.ts). Profile objects are
 // immutable, so a link detects a change by checking whether the current object is the one that it last sent.
 import { Buffer } from "node:buffer";
-import { byteText, bytesOf } from "../../../resp/byte-text.ts";
-import { plainBytes } from "../../../resp/copies.ts";
+import { byteText, bytesOf } from "../../../base/byte-text.ts";
+import { plainBytes } from "../../../base/copies.ts";
 import { intern } from "../../interning.ts";
 import { IP_BYTES } from "../layout.ts";
 import type { GossipEntry, NodeId } from "../message.ts";

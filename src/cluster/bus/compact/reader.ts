@@ -3,11 +3,12 @@
 // (link) has its own reader, which remembers those fields.
 import { Buffer } from "node:buffer";
 import { Unpackr } from "msgpackr/unpack";
+import type { SlotBitmap } from "../../../base/slot-bitmap.ts";
+import { intern } from "../../interning.ts";
 import type { Malformed } from "../codec.ts";
 import { type Interest, isTable, type SubscriptionKey } from "../interest.ts";
-import { intern } from "../../interning.ts";
 import { HOSTNAME_MAX, ID_BYTES, IP_BYTES, TYPES } from "../layout.ts";
-import type { Body, BusMessage, Extensions, Header, NodeId, SlotBitmap } from "../message.ts";
+import type { Body, BusMessage, Extensions, Header, NodeId } from "../message.ts";
 import {
   BRIEF_END,
   BRIEF_TYPE_SHIFT,

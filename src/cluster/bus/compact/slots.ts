@@ -1,10 +1,15 @@
 // Encodes and decodes a set of slots for slotmesh's own, compact cluster bus format (see frame.ts). The
 // encoding lists the first and last slot of each range. If that list would be at least as large as the slot
 // bitmap, the bitmap is sent instead.
-import { addRanges, BITMAP_BYTES, emptyBitmap, slotRanges } from "../slot-bitmap.ts";
-import type { SlotBitmap } from "../message.ts";
-import { readUint } from "./frame.ts";
 import { SLOT_COUNT } from "../../../../assembly/abi.ts";
+import {
+  addRanges,
+  BITMAP_BYTES,
+  emptyBitmap,
+  type SlotBitmap,
+  slotRanges,
+} from "../../../base/slot-bitmap.ts";
+import { readUint } from "./frame.ts";
 
 const RANGE_BYTES = 4;
 

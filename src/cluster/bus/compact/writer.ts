@@ -2,12 +2,12 @@
 // (link) has its own writer. A link delivers all bytes in order or closes, so each frame includes only the
 // header fields that changed since the previous frame.
 import { Packr, RESERVE_START_SPACE } from "msgpackr/pack";
-import { plainBytes } from "../../../resp/copies.ts";
+import { plainBytes } from "../../../base/copies.ts";
+import { bitmapsEqual } from "../../../base/slot-bitmap.ts";
+import { GrowingBytes } from "../../../resp/growing-bytes.ts";
 import type { Interest } from "../interest.ts";
 import { HOSTNAME_MAX, IP_BYTES } from "../layout.ts";
 import type { Body, BusMessage, Header } from "../message.ts";
-import { bitmapsEqual } from "../slot-bitmap.ts";
-import { GrowingBytes } from "../../../resp/growing-bytes.ts";
 import {
   CLUSTER_FAILS,
   COMPACT_HEAD_BYTES,

@@ -18,13 +18,6 @@
 //
 // If neither quorum is possible, the shard stays down until more nodes return or an operator recovers it.
 import type { Header, NodeId } from "../../bus/message.ts";
-import { votersOf } from "../majority.ts";
-import { confirmAbort, hasAllData } from "../manual-failover.ts";
-import { type ClusterNode, type InSyncList, isBarredFromFailover, isMaster } from "../../node.ts";
-import { electionMs } from "../../options.ts";
-import { maxAcceptedEpoch } from "../../packet-validation.ts";
-import { type AckedWrites, type ClusterState, isOffsetFinal } from "../../state.ts";
-import type { StepContext } from "../../step-context.ts";
 import {
   requestStatus,
   ASK_EVERY_MS,
@@ -33,10 +26,17 @@ import {
   positionOf,
   sendToPeer,
 } from "./messages.ts";
+import { type ClusterNode, type InSyncList, isBarredFromFailover, isMaster } from "../../node.ts";
+import { electionMs } from "../../options.ts";
+import { maxAcceptedEpoch } from "../../packet-validation.ts";
+import { type AckedWrites, type ClusterState, isOffsetFinal } from "../../state.ts";
 import type { ReplicaStatus } from "../../state/failover.ts";
-import { answerMaster } from "./recovery.ts";
+import type { StepContext } from "../../step-context.ts";
+import { votersOf } from "../majority.ts";
+import { confirmAbort, hasAllData } from "../manual-failover.ts";
 import { releaseFence, competingCandidatesOf, addFence } from "./fencing.ts";
 import { isAhead, membersOf } from "./members.ts";
+import { answerMaster } from "./recovery.ts";
 import { hasRival } from "./rivals.ts";
 
 /** A retry skips up to two epochs per shard (see `distinctEpoch`). A fence covers this many retries. */

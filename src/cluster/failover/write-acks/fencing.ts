@@ -9,11 +9,11 @@
 // - The shard's master has a configEpoch above `untilEpoch`. The candidate names that bound in its request, and uses
 //   the reply for no later epoch, so its claim can no longer win.
 import type { NodeId } from "../../bus/message.ts";
+import { ASK_EVERY_MS, sendToPeer, sendStatus } from "./messages.ts";
 import { isMaster, isSuspectedOrFailed } from "../../node.ts";
 import { electionMs } from "../../options.ts";
 import type { ClusterState } from "../../state.ts";
 import type { StepContext } from "../../step-context.ts";
-import { ASK_EVERY_MS, sendToPeer, sendStatus } from "./messages.ts";
 
 /**
  * Fences this node on behalf of a candidate.

@@ -8,12 +8,12 @@
 // - The return of a master that is flagged FAIL (../reinstatement.ts), has restarted (../restart.ts) or was not
 //   replaced in time (../../failover-abort.ts).
 // - The handover of pinned databases (../../handover.ts).
-import { byteText, bytesOf } from "../../../resp/byte-text.ts";
-import type { Body } from "../../bus/message.ts";
-import type { ClusterNode, InSyncList, QuorumDeclaration } from "../../node.ts";
-import type { StepContext } from "../../step-context.ts";
-import type { LogPosition, ReplicaStatus } from "../../state/failover.ts";
+import { byteText, bytesOf } from "../../../base/byte-text.ts";
 import { hasRecentData, hasShardData } from "../validity.ts";
+import type { ClusterNode, InSyncList, QuorumDeclaration } from "../../node.ts";
+import type { LogPosition, ReplicaStatus } from "../../state/failover.ts";
+import type { StepContext } from "../../step-context.ts";
+import type { Body } from "../../bus/message.ts";
 
 export type ModuleMessage = Extract<Body, { type: "module" }>;
 

@@ -10,6 +10,7 @@
 // A master that resumes may have forgotten the last lists that it announced. It therefore acknowledges no write until
 // every replica that may have such a list has received a new one. If one of them stays away, unblocking.ts applies.
 import type { NodeId } from "../../bus/message.ts";
+import { NO_POSITION, positionOf, requestStatus, sendToPeer, sendStatus } from "./messages.ts";
 import {
   isBarredFromFailover,
   isMaster,
@@ -18,12 +19,11 @@ import {
   type ClusterNode,
 } from "../../node.ts";
 import { type ClusterState, isRedisServer } from "../../state.ts";
+import type { ReplicaStatus } from "../../state/failover.ts";
 import type { StepContext } from "../../step-context.ts";
 import { startForced } from "../manual-failover.ts";
 import { hasShardData } from "../validity.ts";
 import { isAhead, membersOf } from "./members.ts";
-import { NO_POSITION, positionOf, requestStatus, sendToPeer, sendStatus } from "./messages.ts";
-import type { ReplicaStatus } from "../../state/failover.ts";
 
 /** Returns true if this node, at startup, may have lost writes that it acknowledged. */
 export function mustRecover(state: ClusterState): boolean {

@@ -11,12 +11,12 @@
 // The report of a new replica counts too, although it proves nothing. Otherwise the last node of a shard could not be
 // given a replica until the operator has removed the lost nodes.
 import type { NodeId } from "../../bus/message.ts";
+import { sendToPeer } from "./messages.ts";
 import { isBarredFromFailover, isMaster } from "../../node.ts";
 import type { ClusterState } from "../../state.ts";
 import type { KnownEpochs } from "../../state/failover.ts";
 import type { StepContext } from "../../step-context.ts";
 import { membersOf } from "./members.ts";
-import { sendToPeer } from "./messages.ts";
 
 /** Replica: returns the report for its handshake. */
 export function knownEpochs(state: Readonly<ClusterState>): KnownEpochs {

@@ -3,14 +3,14 @@
 // A command is replayed if the target has its inputs as the source had them. In every other case, the keys that it
 // wrote are recopied from the source: for a command that spans slots, an error reply, or an input that may have
 // expired on the target. A recopied key is ahead of the stream, so its commands up to that point are skipped.
+import { joinBytes } from "../../../base/copies.ts";
 import { EXEC, MULTI } from "../../../log/record-stream.ts";
-import { joinBytes } from "../../../resp/copies.ts";
 import { ID_TOO_SMALL, IDMP_NO_ENTRY, ReplyError } from "../../../resp/errors.ts";
 import type { ReplyValue } from "../../../resp/reply-reader.ts";
 import type { TargetWriter } from "../../target/writer.ts";
+import type { Databases } from "../databases.ts";
 import type { FollowOptions } from "../model.ts";
 import type { Change, Replay, Unit } from "./changes.ts";
-import type { Databases } from "../databases.ts";
 import { DivergedKeys } from "./diverged-keys.ts";
 import type { ExpiryFilter } from "./expiry-filter.ts";
 import type { OverwrittenKeys } from "./overwritten-keys.ts";

@@ -1,7 +1,7 @@
 // The keys whose values on the target are not those at the current offset of the stream.
 //
 //   in step --(a command cannot be replayed)--> stale --(recopy)--> ahead --(the stream reaches it)--> in step
-import { bytesOf, byteText } from "../../../resp/byte-text.ts";
+import { bytesOf, byteText } from "../../../base/byte-text.ts";
 import type { KeyName } from "./changes.ts";
 
 export const idOf = (database: number, key: Uint8Array): string => `${database} ${byteText(key)}`;

@@ -2,11 +2,11 @@
 //
 // Each shard propagates its own copy of a FUNCTION command, and FLUSH or RESTORE would affect the target's other
 // libraries. The replicator therefore reads the master's libraries instead of repeating the command.
-import { libraryNameIn } from "../../target/libraries.ts";
+import { bytesOf } from "../../../base/byte-text.ts";
 import { librariesIn } from "../../../client/replies.ts";
 import { Sequence } from "../../../io/clock.ts";
-import { bytesOf } from "../../../resp/byte-text.ts";
 import type { SourceMaster } from "../../source/source-master.ts";
+import { libraryNameIn } from "../../target/libraries.ts";
 import type { TargetWriter } from "../../target/writer.ts";
 
 export class LibraryReplicator {

@@ -1,14 +1,14 @@
 // Follows a source as a replica does: a snapshot of each master, and then its replication stream.
-import { sum } from "../../../admin/text/numbers.ts";
+import { sum } from "../../../base/numbers.ts";
 import { shardsWithSlots } from "../../source/psync.ts";
 import { fractionOf } from "../../source/shard-snapshot.ts";
-import type { Replicator, FollowOptions } from "../model.ts";
+import type { TargetIndexes } from "../../target/indexes.ts";
 import { Databases } from "../databases.ts";
+import type { Replicator, FollowOptions } from "../model.ts";
 import { ExpiryFilter } from "./expiry-filter.ts";
 import { LibraryReplicator } from "./libraries.ts";
 import { OverwrittenKeys } from "./overwritten-keys.ts";
 import { ShardReplicator, type ShardParts } from "./shard-replicator.ts";
-import type { TargetIndexes } from "../../target/indexes.ts";
 
 export interface PsyncFollowOptions extends FollowOptions {
   /** True if the target has keys before the first copy. */

@@ -1,11 +1,11 @@
 // Checks that a source can be followed with PSYNC, so that a refusal comes before the first write.
+import { printableLine } from "../../../base/printable.ts";
 import { errorReplyOf, OperatorError } from "../../../client/errors.ts";
 import { readInfo } from "../../../client/info.ts";
 import type { Part } from "../../../resp/encode.ts";
-import { printableLine } from "../../../resp/printable.ts";
 import type { Deployment } from "../../deployment.ts";
-import { SourceMaster } from "../../source/source-master.ts";
 import { shardsWithSlots } from "../../source/psync.ts";
+import { SourceMaster } from "../../source/source-master.ts";
 import { MARKER_KEY } from "../../target/marker.ts";
 
 /** The commands of a recopy. A server checks the permissions before it redirects a request. */

@@ -1,6 +1,6 @@
 // Asks the source for the keys of commands that are not in the command table, so that these keys can be recopied.
+import { bytesOf } from "../../../base/byte-text.ts";
 import { ignoreNodeFailure, OperatorError } from "../../../client/errors.ts";
-import { bytesOf } from "../../../resp/byte-text.ts";
 import type { SourceMaster } from "../../source/source-master.ts";
 import type { Change, Unit } from "./changes.ts";
 import { commandText, type Translator, viewsOf } from "./translator.ts";

@@ -1,12 +1,12 @@
 // Collects the names of the keys that a source changes, from CLIENT TRACKING in broadcasting mode. Tracking needs
 // no CONFIG, and over RESP3 no Pub/Sub permission either. An invalidation does not name the key's database.
-import { OperatorError } from "../../../client/errors.ts";
-import { byteText } from "../../../resp/byte-text.ts";
-import { type Deployment, proxyRemedyOf } from "../../deployment.ts";
-import { createReadingLink } from "../../source/live/link.ts";
+import { byteText } from "../../../base/byte-text.ts";
 import type { CommandLink } from "../../../client/command-link.ts";
+import { OperatorError } from "../../../client/errors.ts";
 import { isError } from "../../../client/replies.ts";
 import type { RawReply } from "../../../resp/reply-reader.ts";
+import { type Deployment, proxyRemedyOf } from "../../deployment.ts";
+import { createReadingLink } from "../../source/live/link.ts";
 
 /** The memory for the names that wait to be copied. About 300 000 short names fit. */
 const MAX_BYTES = 33_554_432;

@@ -1,16 +1,16 @@
 // Makes keys and function libraries of the target equal to the source's current state. The methods must run one
 // at a time, or an older value could overwrite a newer one.
+import { bytesOf } from "../../../base/byte-text.ts";
 import { OperatorError } from "../../../client/errors.ts";
-import { bytesOf } from "../../../resp/byte-text.ts";
 import { encodeRequest } from "../../../resp/encode.ts";
 import { ReplyError } from "../../../resp/errors.ts";
 import type { KeySink } from "../../model.ts";
+import { overrideSink } from "../../sinks.ts";
 import type { KeyReader } from "../../source/key-reader.ts";
 import { readDatabases } from "../../source/live/databases.ts";
 import type { Page } from "../../source/live/key-listing.ts";
 import { readLibraries } from "../../source/live/libraries.ts";
 import type { LiveMasters } from "../../source/live/masters.ts";
-import { overrideSink } from "../../sinks.ts";
 import { Databases } from "../databases.ts";
 import { sweepTarget, type SweptSides } from "../extra-keys.ts";
 import type { FollowOptions } from "../model.ts";

@@ -1,10 +1,10 @@
 // Reads the elements of a large value in steps, and converts elements to the commands that recreate a value.
-import { joinBytes } from "../../../resp/copies.ts";
-import { encodeRequest } from "../../../resp/encode.ts";
-import type { SplittableType } from "../../model.ts";
+import { joinBytes } from "../../../base/copies.ts";
 import type { Request } from "../../../client/command-link.ts";
 import { bulkOf, itemsOf, textOf } from "../../../client/replies.ts";
+import { encodeRequest } from "../../../resp/encode.ts";
 import type { RawReply } from "../../../resp/reply-reader.ts";
+import type { SplittableType } from "../../model.ts";
 
 /** The size that one step aims at. */
 const STEP_BYTES = 524_288;

@@ -1,12 +1,12 @@
 // Lists the key names of all masters and databases with SCAN.
+import { byteText } from "../../../base/byte-text.ts";
+import type { Request } from "../../../client/command-link.ts";
+import { bulkOf, itemsOf, textOf } from "../../../client/replies.ts";
 import { ownershipOf } from "../../deployment.ts";
-import { byteText } from "../../../resp/byte-text.ts";
 import { ownsDatabase } from "../../key-slots.ts";
 import { Selection } from "../../selection.ts";
 import { readDatabases, isUnserved } from "./databases.ts";
-import type { Request } from "../../../client/command-link.ts";
 import type { LiveMasters, Master } from "./masters.ts";
-import { bulkOf, itemsOf, textOf } from "../../../client/replies.ts";
 
 const PAGE_KEYS = 1000;
 /** The size of one generation of `RecentKeys`. */

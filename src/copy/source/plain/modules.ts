@@ -6,11 +6,11 @@ import {
   RDB_MODULE_INTEGER,
   RDB_MODULE_TEXT,
 } from "../../../../assembly/rdb/format.ts";
-import { bulkOf, fieldOf, itemsOf } from "../../../client/replies.ts";
+import { joinBytes } from "../../../base/copies.ts";
 import type { Request } from "../../../client/command-link.ts";
+import { bulkOf, fieldOf, itemsOf } from "../../../client/replies.ts";
 import { BLOOM_TYPE, CUCKOO_TYPE, JSON_TYPE, type ModuleType } from "../../../rdb/module-types.ts";
 import { moduleIdFor } from "../../../rdb/unsupported.ts";
-import { joinBytes } from "../../../resp/copies.ts";
 import type { RawReply } from "../../../resp/reply-reader.ts";
 import type { ValueDecoder } from "../values.ts";
 import { asUnsupported, type Delivery, longLength, type Reading } from "./model.ts";

@@ -1,5 +1,6 @@
 // Reads a batch of small values with ordinary commands. The readings of all keys advance together, one pipeline per
 // step, so the number of round trips does not depend on the number of keys.
+import { printableLine } from "../../../base/printable.ts";
 import type { Request } from "../../../client/command-link.ts";
 import { isError, isRefusal, isUnknownCommand, textOf } from "../../../client/replies.ts";
 import { monotonicMs } from "../../../io/clock.ts";
@@ -7,7 +8,6 @@ import { keyText } from "../../../rdb/errors.ts";
 import { MODULE_TYPES, moduleTypeNamed } from "../../../rdb/module-types.ts";
 import { unsupportedTypeName } from "../../../rdb/unsupported.ts";
 import type { ReplyError } from "../../../resp/errors.ts";
-import { printableLine } from "../../../resp/printable.ts";
 import type { RawReply } from "../../../resp/reply-reader.ts";
 import type { KeySink } from "../../model.ts";
 import { expireAtOf, isChangeError, isSameExpiry, type KeyServer, NO_KEY } from "../live/key-server.ts";

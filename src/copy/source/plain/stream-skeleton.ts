@@ -1,8 +1,8 @@
 // Encodes the consumer groups in a reply to XINFO STREAM FULL as a stream without entries (see ../stream-pieces.ts).
 // assembly/rdb/stream/out.ts describes the format, which is that of RDB_TYPE_STREAM_5.
+import { bytesOf } from "../../../base/byte-text.ts";
+import { joinBytes } from "../../../base/copies.ts";
 import { bulkOf, fieldOf, itemsOf, textOf } from "../../../client/replies.ts";
-import { bytesOf } from "../../../resp/byte-text.ts";
-import { joinBytes } from "../../../resp/copies.ts";
 import type { RawReply } from "../../../resp/reply-reader.ts";
 import { longLength } from "./model.ts";
 

@@ -3,10 +3,10 @@
 // 2. XADD for each entry.
 // 3. XSETID for the last ID and the counters.
 import { RDB_TYPE_STREAM_5 } from "../../../../assembly/rdb/format.ts";
+import { joinBytes } from "../../../base/copies.ts";
 import { bulkOf, fieldOf, itemsOf } from "../../../client/replies.ts";
 import { nowMs } from "../../../io/clock.ts";
 import { keyText } from "../../../rdb/errors.ts";
-import { joinBytes } from "../../../resp/copies.ts";
 import { encodeRequest } from "../../../resp/encode.ts";
 import type { RawReply } from "../../../resp/reply-reader.ts";
 import type { KeySink } from "../../model.ts";

@@ -2,21 +2,21 @@
 //
 // A slot that was being migrated key by key has keys in two files. If both have a key, clients saw the owner's
 // copy, because the owner redirects only requests for keys that it lacks.
+import { bytesOf, fromUnicode } from "../../../base/byte-text.ts";
+import { count, grouped, sizeText, sum } from "../../../base/numbers.ts";
+import { quoteIfNeeded } from "../../../base/words.ts";
 import { OperatorError } from "../../../client/errors.ts";
 import { crc32a } from "../../../io/hash.ts";
 import { RdbError } from "../../../rdb/errors.ts";
 import type { StoredIndex } from "../../../rdb/indexes/stored-index.ts";
-import { bytesOf, fromUnicode } from "../../../resp/byte-text.ts";
-import { quoteIfNeeded } from "../../../resp/words.ts";
-import { count, grouped, sizeText, sum } from "../../../admin/text/numbers.ts";
 import { ownsDatabase, type SlotLayout } from "../../key-slots.ts";
 import { type KeySink, qualifiedName, type SourceKey, type StoredSource } from "../../model.ts";
 import { nameSink, overrideSink } from "../../sinks.ts";
 import { asStranded } from "../indexes.ts";
+import type { ValueDecoder } from "../values.ts";
 import type { BackupFiles } from "./backup-files.ts";
 import { filteredSink, inSlots, KeyCounter, type KeyFilter } from "./file-keys.ts";
 import { type BackupFile, DRAFT_NAME, type Manifest, MANIFEST_NAME, parseManifest } from "./manifest.ts";
-import type { ValueDecoder } from "../values.ts";
 
 /** Memory for the key names of migrating slots. If the names need more, the files are read several times. */
 const NAME_BUDGET_BYTES = 32 << 20;

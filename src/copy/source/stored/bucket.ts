@@ -1,16 +1,16 @@
 // Opens a prefix in a bucket as a source of keys: a backup, or the history of a server. It only reads.
 import type { OperatorUi } from "../../../admin/operator-ui.ts";
+import { byteText } from "../../../base/byte-text.ts";
+import { printableLine } from "../../../base/printable.ts";
 import type { Bucket } from "../../../bucket/bucket.ts";
 import { isServerObject, LEASE_KEY } from "../../../bucket/layout.ts";
 import { readObject } from "../../../bucket/transfer.ts";
 import { OperatorError } from "../../../client/errors.ts";
-import { byteText } from "../../../resp/byte-text.ts";
-import { printableLine } from "../../../resp/printable.ts";
 import type { StoredSource } from "../../model.ts";
 import type { ValueDecoder } from "../values.ts";
 import type { StopPoint } from "./aof/cut.ts";
-import { StoredBackup } from "./backup.ts";
 import type { BackupFiles } from "./backup-files.ts";
+import { StoredBackup } from "./backup.ts";
 import { MANIFEST_NAME } from "./manifest.ts";
 import { readRdbParts } from "./rdb-file.ts";
 

@@ -1,7 +1,7 @@
 // Selects and counts the keys in the RDB file of one master.
 import { SLOT_COUNT } from "../../../../assembly/abi.ts";
-import { addRanges, emptyBitmap, hasSlot, type SlotRange } from "../../../cluster/bus/slot-bitmap.ts";
 import { countSlots } from "../../../admin/node-view.ts";
+import { addRanges, emptyBitmap, hasSlot, type SlotRange } from "../../../base/slot-bitmap.ts";
 import { keySlot, type SlotLayout } from "../../key-slots.ts";
 import type { KeySink, SourceKey } from "../../model.ts";
 import { overrideSink } from "../../sinks.ts";

@@ -1,9 +1,9 @@
 // The manifest of a backup directory: its format, and its validation. A backup is complete once its manifest exists.
 import { SLOT_COUNT } from "../../../../assembly/abi.ts";
-import { OperatorError } from "../../../client/errors.ts";
-import { rangeText, type SlotRange } from "../../../cluster/bus/slot-bitmap.ts";
-import { digest } from "../../../io/hash.ts";
 import { parseRange } from "../../../admin/node-view.ts";
+import { rangeText, type SlotRange } from "../../../base/slot-bitmap.ts";
+import { OperatorError } from "../../../client/errors.ts";
+import { digest } from "../../../io/hash.ts";
 import { coverageProblem } from "../../deployment.ts";
 
 export const MANIFEST_NAME = "manifest.json";

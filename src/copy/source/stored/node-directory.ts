@@ -1,9 +1,9 @@
 // The directories of the servers that wrote a stored source. A server that still runs makes a copy of its files outdated.
 import { join } from "node:path";
+import { printableLine } from "../../../base/printable.ts";
 import { findLockOwner } from "../../../io/directory-lock.ts";
 import { absolute, exists, isFile, listDirectory, versionOf } from "../../../io/disk.ts";
 import { findWriters } from "../../../io/files/file-writers.ts";
-import { printableLine } from "../../../resp/printable.ts";
 import { lockFolderOf, recordPathOf } from "../../../server/base/opened-directory.ts";
 import { isBucketUrl } from "../../bucket-url.ts";
 import { directoryOf, findAofs, MANIFEST_SUFFIX } from "./aof/discovery.ts";

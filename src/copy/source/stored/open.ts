@@ -1,7 +1,8 @@
 // Opens stored data as a source of keys: a backup directory, a single RDB file, AOFs, or a prefix in a bucket.
 import { basename, dirname } from "node:path";
-import { sizeText } from "../../../admin/text/numbers.ts";
 import type { OperatorUi } from "../../../admin/operator-ui.ts";
+import { byteText } from "../../../base/byte-text.ts";
+import { sizeText } from "../../../base/numbers.ts";
 import { OperatorError } from "../../../client/errors.ts";
 import {
   changedAtMs,
@@ -14,15 +15,14 @@ import {
 } from "../../../io/disk.ts";
 import { RdbError } from "../../../rdb/errors.ts";
 import { parseHeader, RDB_HEADER_BYTES } from "../../../rdb/header.ts";
-import { byteText } from "../../../resp/byte-text.ts";
 import { isBucketUrl, openBucket } from "../../bucket-url.ts";
 import type { KeySink, StoredSource } from "../../model.ts";
 import { AOF_ADVICE } from "../rdb-keys.ts";
 import type { ValueDecoder } from "../values.ts";
 import type { StopPoint } from "./aof/cut.ts";
 import { findAofs } from "./aof/discovery.ts";
-import { StoredBackup } from "./backup.ts";
 import { DirectoryFiles } from "./backup-files.ts";
+import { StoredBackup } from "./backup.ts";
 import { openPrefix } from "./bucket.ts";
 import { MANIFEST_NAME } from "./manifest.ts";
 import { isGzip, readHead, readRdbFile } from "./rdb-file.ts";

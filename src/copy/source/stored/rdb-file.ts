@@ -1,4 +1,5 @@
 // Streams an RDB file into a sink.
+import { byteText } from "../../../base/byte-text.ts";
 import { OperatorError } from "../../../client/errors.ts";
 import { untilSoon } from "../../../io/clock.ts";
 import { DiskError, InputFile } from "../../../io/disk.ts";
@@ -6,7 +7,6 @@ import { Sha256 } from "../../../io/hash.ts";
 import { reasonOf } from "../../../io/reason.ts";
 import { builtin } from "../../../io/runtime.ts";
 import { GZIP_SIGNATURE } from "../../../rdb/foreign-formats.ts";
-import { byteText } from "../../../resp/byte-text.ts";
 import type { KeySink } from "../../model.ts";
 import { RdbKeys } from "../rdb-keys.ts";
 import type { ValueDecoder } from "../values.ts";

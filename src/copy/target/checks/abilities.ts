@@ -1,5 +1,6 @@
 // Refuses, before the first write, a target that cannot take the source. The probes have no effect: each either
 // reads, or has invalid arguments.
+import { count, sizeText } from "../../../base/numbers.ts";
 import { ignoreErrorReply, NodeReplyError, OperatorError } from "../../../client/errors.ts";
 import { readInfo } from "../../../client/info.ts";
 import { librariesIn } from "../../../client/replies.ts";
@@ -7,7 +8,6 @@ import { keyText } from "../../../rdb/errors.ts";
 import type { Part } from "../../../resp/encode.ts";
 import { withoutArguments } from "../../../resp/errors.ts";
 import { fieldsOf } from "../../../resp/reply-reader.ts";
-import { count, sizeText } from "../../../admin/text/numbers.ts";
 import type { ConnectedMaster } from "../../connected-masters.ts";
 import { rdbVersionOf } from "../../rdb-versions.ts";
 import { WITHOUT_LIBRARIES } from "../libraries.ts";

@@ -1,12 +1,12 @@
 // Compares the memory that a source needs with the limits of the target's masters. Only an estimate is possible, so a
 // copy is refused if even the low estimate does not fit, and gets a warning if the high estimate does not.
 import { SLOT_COUNT } from "../../../../assembly/abi.ts";
-import { sizeText, sum } from "../../../admin/text/numbers.ts";
 import { countSlots } from "../../../admin/node-view.ts";
 import { type NodeMemory, readMemory } from "../../../admin/reshard/memory/node-memory.ts";
+import { sizeText, sum } from "../../../base/numbers.ts";
 import { OperatorError } from "../../../client/errors.ts";
-import type { ConnectedMaster } from "../../connected-masters.ts";
 import type { Product } from "../../../resp/info-fields.ts";
+import type { ConnectedMaster } from "../../connected-masters.ts";
 import { ownsDatabase } from "../../key-slots.ts";
 import type { Needs } from "../needs.ts";
 import { EVICTION_REMEDY, evicts, isCeilingLower } from "../routing/eviction-guard.ts";

@@ -1,9 +1,9 @@
 // Reads how many keys the masters of a target have.
+import { sum } from "../../../base/numbers.ts";
 import { ignoreErrorReply } from "../../../client/errors.ts";
 import { readInfo, readKeyCounts } from "../../../client/info.ts";
 import { numberIn } from "../../../resp/info-fields.ts";
 import { fieldsOf } from "../../../resp/reply-reader.ts";
-import { sum } from "../../../admin/text/numbers.ts";
 import type { ConnectedMaster } from "../../connected-masters.ts";
 import { isUnserved, withoutUnserved } from "../../source/live/databases.ts";
 

@@ -1,6 +1,6 @@
 // The check with which a restore or an import ends: the target must have as many keys as were written to it.
+import { count, grouped, sum } from "../../../base/numbers.ts";
 import { monotonicMs, pause } from "../../../io/clock.ts";
-import { count, grouped, sum } from "../../../admin/text/numbers.ts";
 import { withMasters } from "../../connected-masters.ts";
 import { type Deployment, surveyDeployment } from "../../deployment.ts";
 import { RERUN } from "../routing/errors.ts";

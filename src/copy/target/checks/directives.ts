@@ -1,10 +1,10 @@
 // Compares the directives that an application has passed to `openServer` with those of the target. A copy moves none.
+import { fromUnicode } from "../../../base/byte-text.ts";
+import { printableLine } from "../../../base/printable.ts";
 import { ignoreErrorReply } from "../../../client/errors.ts";
 import { Config, isSecretDirective } from "../../../config/config.ts";
 import { findDirective, type Name } from "../../../config/directives.ts";
 import { readText } from "../../../io/disk.ts";
-import { fromUnicode } from "../../../resp/byte-text.ts";
-import { printableLine } from "../../../resp/printable.ts";
 import { fieldsOf } from "../../../resp/reply-reader.ts";
 import { recordPathOf } from "../../../server/base/opened-directory.ts";
 import { withMasters } from "../../connected-masters.ts";

@@ -1,6 +1,6 @@
 // A reusable buffer of encoded requests. It keeps each request until the reply has arrived, because a redirected
 // request must be sent again. A request is one command, or a whole MULTI … EXEC block.
-import { joinBytes } from "../../../resp/copies.ts";
+import { joinBytes } from "../../../base/copies.ts";
 import type { ReplyValue } from "../../../resp/reply-reader.ts";
 
 /** Receives one reply per command. Strings are byte strings, and errors are ReplyError values. */

@@ -1,13 +1,13 @@
 // The errors with which writing to the target stops. Each names the node, the cause and a next step.
-import { sizeText } from "../../../admin/text/numbers.ts";
+import { connectionHint } from "../../../admin/text/connection-hints.ts";
+import { sizeText } from "../../../base/numbers.ts";
+import { printableLine } from "../../../base/printable.ts";
 import { OperatorError } from "../../../client/errors.ts";
 import { withoutSecret } from "../../../client/redirect.ts";
 import type { Failure, Target } from "../../../client/resp-client.ts";
 import { PINNED_SLOTS } from "../../../engine/pinned-slots.ts";
 import { keyText } from "../../../rdb/errors.ts";
 import { withoutArguments } from "../../../resp/errors.ts";
-import { printableLine } from "../../../resp/printable.ts";
-import { connectionHint } from "../../../admin/text/connection-hints.ts";
 import { CommandCursor } from "../../resp-cursor.ts";
 import type { Batch } from "./batch.ts";
 

@@ -1,12 +1,12 @@
 // Stops a copy before a master has to evict keys. A batch is sent only if the master's free memory covers a high estimate
 // of its growth. Once the estimates have used up that memory, the link waits for its replies and measures again.
 import { type NodeMemory, readMemory } from "../../../admin/reshard/memory/node-memory.ts";
-import { sizeText } from "../../../admin/text/numbers.ts";
+import { joinBytes } from "../../../base/copies.ts";
+import { sizeText } from "../../../base/numbers.ts";
 import { OperatorError } from "../../../client/errors.ts";
 import type { Requester } from "../../../client/info.ts";
 import { commandTable } from "../../../commands/families.ts";
 import { monotonicMs } from "../../../io/clock.ts";
-import { joinBytes } from "../../../resp/copies.ts";
 import { CommandCursor } from "../../resp-cursor.ts";
 import { measurePayload } from "../payload-size.ts";
 import type { Batch } from "./batch.ts";

@@ -5,12 +5,12 @@
 // requests and the waiting requests are sent one at a time, until none is left and pipelining resumes. A refused
 // request had no effect, so nothing is applied twice. If the node has meanwhile applied a later request to one of the
 // same keys, the order is broken, and the copy stops.
+import { byteText } from "../../../base/byte-text.ts";
+import { joinBytes } from "../../../base/copies.ts";
 import { OperatorError } from "../../../client/errors.ts";
 import { parseRedirect } from "../../../client/redirect.ts";
 import { commandTable } from "../../../commands/families.ts";
 import { monotonicMs, pause } from "../../../io/clock.ts";
-import { byteText } from "../../../resp/byte-text.ts";
-import { joinBytes } from "../../../resp/copies.ts";
 import { encodeRequest } from "../../../resp/encode.ts";
 import { ReplyError } from "../../../resp/errors.ts";
 import type { ReplyValue } from "../../../resp/reply-reader.ts";

@@ -1,14 +1,14 @@
 // One pipelined connection to a master of the target. Requests are collected in batches, and a batch is sent when
 // it is full or at the end of the event-loop iteration.
+import { byteText } from "../../../base/byte-text.ts";
 import { RespClient, type Target } from "../../../client/resp-client.ts";
 import { soon } from "../../../io/clock.ts";
-import { byteText } from "../../../resp/byte-text.ts";
 import { encodeRequest, type Part } from "../../../resp/encode.ts";
 import { ReplyError } from "../../../resp/errors.ts";
 import type { ReplyValue } from "../../../resp/reply-reader.ts";
 import { Batch, NO_SLOT, type OnReplies, type Request } from "./batch.ts";
-import { EvictionGuard } from "./eviction-guard.ts";
 import { connectionError, missingDatabaseError, silenceError } from "./errors.ts";
+import { EvictionGuard } from "./eviction-guard.ts";
 
 export const BATCH_BYTES = 65_536;
 const SPARE_BATCHES = 256;

@@ -1,11 +1,11 @@
 // Assigns a user to a client, and implements AUTH and the ACL subcommands of the proxy.
 import { DEFAULT_USER, type User, type Users } from "../../../acl/users.ts";
+import { fromUnicode } from "../../../base/byte-text.ts";
 import { categories, generatePassword } from "../../../commands/acl/handlers.ts";
 import { writeHelp } from "../../../commands/help.ts";
 import type { Args } from "../../../engine/args.ts";
 import { randomHex } from "../../../io/random.ts";
 import type { Connection } from "../../../io/sockets.ts";
-import { fromUnicode } from "../../../resp/byte-text.ts";
 import { NO_PASSWORD, ReplyError, SYNTAX, WRONG_PASSWORD } from "../../../resp/errors.ts";
 import type { Reply } from "../../../resp/reply.ts";
 import type { PoolTls } from "../../config/tls.ts";

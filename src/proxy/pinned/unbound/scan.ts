@@ -3,10 +3,10 @@
 // connection, the owner uses the same format itself:
 //
 //   cursor = the owner's cursor * 2^16 + hash
+import { bytesOf } from "../../../base/byte-text.ts";
 import { cursorAt } from "../../../commands/generic/scan.ts";
 import type { Args } from "../../../engine/args.ts";
 import { digest } from "../../../io/hash.ts";
-import { bytesOf } from "../../../resp/byte-text.ts";
 import { encodeRequest } from "../../../resp/encode.ts";
 import { ReplyError } from "../../../resp/errors.ts";
 import { wordsOf } from "../../routing/request-table.ts";

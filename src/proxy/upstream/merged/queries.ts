@@ -1,6 +1,6 @@
 // Asks several nodes for their state. A dead or stalled node delays the result only for a limited time.
+import { byteText } from "../../../base/byte-text.ts";
 import { waitAtMost } from "../../../io/clock.ts";
-import { byteText } from "../../../resp/byte-text.ts";
 import { ReplyError } from "../../../resp/errors.ts";
 import { ReplyReader, type ReplyValue } from "../../../resp/reply-reader.ts";
 import type { ConnectionProfile } from "../profile.ts";

@@ -1,7 +1,7 @@
 // Judges whether a cluster node can supply broadcasts. A node that is cut off from the bus still answers the proxy.
 // A test message would reach applications' patterns, so the check reads the node's own record of bus PINGs.
+import { byteText } from "../../../base/byte-text.ts";
 import { monotonicMs } from "../../../io/clock.ts";
-import { byteText } from "../../../resp/byte-text.ts";
 import { encodeRequest } from "../../../resp/encode.ts";
 import { DEFAULT_PROFILE } from "../profile.ts";
 import { isError, replyWithin } from "../reply-collector.ts";

@@ -1,11 +1,11 @@
 // Pub/Sub for a pool. The proxy subscribes once for all its clients, on every shard that can publish a message or
 // count its recipients. A topic is a channel, pattern or shard channel; a feed is the subscriber connection to one
 // shard. If a client may have missed a message, the hub disconnects it.
+import { bytesOf } from "../../../base/byte-text.ts";
+import { Glob } from "../../../base/glob.ts";
 import { withoutSecret } from "../../../client/redirect.ts";
 import { after, every, pause, type Timer } from "../../../io/clock.ts";
-import { bytesOf } from "../../../resp/byte-text.ts";
 import { ReplyError } from "../../../resp/errors.ts";
-import { Glob } from "../../../resp/glob.ts";
 import type { ShardLogin } from "../profile.ts";
 import { bulksOf, errorText, isError } from "../reply-collector.ts";
 import type { MasterWatcher, ShardSet } from "../shard-set.ts";

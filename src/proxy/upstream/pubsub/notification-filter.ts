@@ -2,9 +2,9 @@
 // PUBLISH to the same channel looks identical, but the cluster broadcasts it. Both arrive once if the proxy accepts
 // such a message only from a node that serves the key.
 import { databaseOfChannel } from "../../../acl/databases.ts";
+import { bytesOf } from "../../../base/byte-text.ts";
 import { slotOf } from "../../../client/slots.ts";
 import { pinnedSlotOf } from "../../../engine/pinned-slots.ts";
-import { bytesOf } from "../../../resp/byte-text.ts";
 import { encodeRequest } from "../../../resp/encode.ts";
 import { readReply } from "../../../resp/reply-reader.ts";
 import { type OwnSlots, readOwnSlots } from "../../routing/slot-scan.ts";

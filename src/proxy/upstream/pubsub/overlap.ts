@@ -1,8 +1,8 @@
 // Moves a topic to other feeds without a gap, after a planned failover, resharding or a reload. The former feeds stay
 // subscribed until the current ones have confirmed and the messages in transit have arrived. Meanwhile, a message
 // arrives on both sides, and only its first copy is delivered.
+import { byteText } from "../../../base/byte-text.ts";
 import { steadyMs } from "../../../io/clock.ts";
-import { byteText } from "../../../resp/byte-text.ts";
 import type { SubscriberLink, TopicKind } from "./subscriber-link.ts";
 
 /** Time for a message that a current feed's node had already received to reach a former feed. */

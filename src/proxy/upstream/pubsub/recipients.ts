@@ -1,7 +1,7 @@
 // Corrects the number of recipients in a shard's reply to PUBLISH. A shard counts a hub once, however many clients
 // the hub has, and a cluster node omits the subscribers on other nodes.
-import { bytesOf } from "../../../resp/byte-text.ts";
-import { Glob } from "../../../resp/glob.ts";
+import { bytesOf } from "../../../base/byte-text.ts";
+import { Glob } from "../../../base/glob.ts";
 import { ownerOfDatabase } from "../merged/master-infos.ts";
 import { errorText, isError } from "../reply-collector.ts";
 import type { ReplyRewrite } from "../rewriting.ts";

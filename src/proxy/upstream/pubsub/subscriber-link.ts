@@ -1,12 +1,12 @@
 // The Pub/Sub connection to one shard, shared by all subscribers of a pool. After a disconnection it
 // reconnects and subscribes again. Messages published in the meantime are lost.
+import { bytesOf } from "../../../base/byte-text.ts";
+import { Fifo } from "../../../client/fifo.ts";
 import { type Failure, RespClient } from "../../../client/resp-client.ts";
 import { after, steadyMs, type Timer } from "../../../io/clock.ts";
 import { TlsError } from "../../../io/tls/errors.ts";
-import { bytesOf } from "../../../resp/byte-text.ts";
 import { withoutArguments } from "../../../resp/errors.ts";
 import { NOT_A_MEMBER } from "../cluster-identity.ts";
-import { Fifo } from "../../../client/fifo.ts";
 import type { ShardLogin } from "../profile.ts";
 import { bulksOf, errorText, isError } from "../reply-collector.ts";
 import type { ProxyShard } from "../shard.ts";

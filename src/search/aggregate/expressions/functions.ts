@@ -1,5 +1,5 @@
 // The functions of expressions, except `case` and `exists`, which do not evaluate all their operands.
-import { bytesOf, byteText } from "../../../resp/byte-text.ts";
+import { bytesOf, byteText } from "../../../base/byte-text.ts";
 import { ReplyError } from "../../../resp/errors.ts";
 import { parsePoint } from "../../analysis/numbers.ts";
 import { echo } from "../../query/errors.ts";

@@ -1,6 +1,6 @@
 // Compiles the expression of APPLY or FILTER to a function. From the loosest to the tightest, the operators are
 // `||`, `&&`, `!`, comparisons, `+ -`, `* / %` and `^`. A chain of one level is a loop, so its length needs no stack.
-import { lowerAscii } from "../../../resp/ascii.ts";
+import { lowerAscii } from "../../../base/ascii.ts";
 import { ReplyError } from "../../../resp/errors.ts";
 import { echo, overLimit } from "../../query/errors.ts";
 import { MAX_EXPRESSION_DEPTH } from "../limits.ts";

@@ -1,5 +1,5 @@
 // Resolves the REDUCE clauses of a GROUPBY.
-import { lowerAscii } from "../../../resp/ascii.ts";
+import { lowerAscii } from "../../../base/ascii.ts";
 import { ReplyError } from "../../../resp/errors.ts";
 import { Cursor } from "../../definition/cursor.ts";
 import { echo } from "../../query/errors.ts";

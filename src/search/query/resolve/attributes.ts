@@ -1,5 +1,5 @@
 // Interprets the attributes in `=>{$name: value}`.
-import { lowerAscii } from "../../../resp/ascii.ts";
+import { lowerAscii } from "../../../base/ascii.ts";
 import { ReplyError } from "../../../resp/errors.ts";
 import { parseNumeric } from "../../analysis/numbers.ts";
 import { echo } from "../errors.ts";

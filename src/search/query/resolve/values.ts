@@ -1,6 +1,6 @@
 // Turns the conditions on TAG, NUMERIC and GEO fields into filters.
+import { lowerAscii } from "../../../base/ascii.ts";
 import { ALL_FIELDS, type Filter, type Point, type TermPattern } from "../../../engine/search/model.ts";
-import { lowerAscii } from "../../../resp/ascii.ts";
 import { ReplyError } from "../../../resp/errors.ts";
 import { isOnMap, parseNumeric } from "../../analysis/numbers.ts";
 import { lowerCase, missingTerm } from "../../analysis/terms.ts";

@@ -1,6 +1,6 @@
 // Resolves KNN clauses and VECTOR_RANGE conditions.
+import { lowerAscii } from "../../../base/ascii.ts";
 import type { Filter, Nearest } from "../../../engine/search/model.ts";
-import { lowerAscii } from "../../../resp/ascii.ts";
 import { ReplyError } from "../../../resp/errors.ts";
 import { formatG } from "../../../scripting/values/number-text.ts";
 import { parseNumeric } from "../../analysis/numbers.ts";

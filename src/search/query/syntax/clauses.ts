@@ -1,5 +1,5 @@
 // Parses numeric comparisons, the clauses in square brackets, and attributes.
-import { lowerAscii } from "../../../resp/ascii.ts";
+import { lowerAscii } from "../../../base/ascii.ts";
 import { errorAt, unsupported } from "../errors.ts";
 import type { Token } from "./lexer.ts";
 import type { Tokens } from "./tokens.ts";

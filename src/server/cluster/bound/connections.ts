@@ -1,5 +1,6 @@
 // Binds the proxy's connections to a pinned database, gives them a ticket when the database leaves this node, and
 // restores their state from a former owner's ticket. docs/contributors/proxy.md describes the protocol.
+import { bytesOf } from "../../../base/byte-text.ts";
 import { streamPositions } from "../../../cluster/handover.ts";
 import type { ClusterRequest } from "../../../cluster/requests/request.ts";
 import { redirect, refusalText } from "../../../cluster/route.ts";
@@ -13,7 +14,6 @@ import { PINNED_SLOTS, pinnedSlotOf } from "../../../engine/pinned-slots.ts";
 import { randomHex } from "../../../io/random.ts";
 import { openSockets } from "../../../io/sockets.ts";
 import { MAX_TERMS, MOVED_PUSH, RELAY_NOT_READY } from "../../../resp/bound-connection.ts";
-import { bytesOf } from "../../../resp/byte-text.ts";
 import { ReplyError, TOO_MANY_CLIENTS } from "../../../resp/errors.ts";
 import type { Reply } from "../../../resp/reply.ts";
 import type { NodeAccessControl } from "../../access/access-control.ts";

@@ -1,11 +1,11 @@
 // Records what the bound connections of one database can miss while they follow it to this node: the Pub/Sub
 // messages since the start of the handover, and the keys that have changed since the transfer.
+import { byteText, bytesOf } from "../../../base/byte-text.ts";
+import { Glob } from "../../../base/glob.ts";
 import type { NodeId } from "../../../cluster/bus/message.ts";
 import type { PubSubMessage } from "../../../cluster/bus/pubsub.ts";
 import { publisherOf } from "../../../cluster/handover.ts";
 import type { Handover, StreamPosition } from "../../../cluster/state/handovers.ts";
-import { byteText, bytesOf } from "../../../resp/byte-text.ts";
-import { Glob } from "../../../resp/glob.ts";
 import { cannotResume, type Subscription, type Ticket } from "./ticket.ts";
 
 const MAX_MESSAGE_BYTES = 32 << 20;

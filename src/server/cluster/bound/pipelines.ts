@@ -1,10 +1,10 @@
 // The proxy pipelines its clients' requests on bound connections. Two rules keep that invisible to the clients:
 // - A message does not overtake a rejected write, which the proxy will repeat.
 // - A slow script does not hold up the other clients of a shared connection.
+import { bytesOf } from "../../../base/byte-text.ts";
 import type { Client, Pipelines } from "../../../commands/context.ts";
 import type { CommandTable } from "../../../commands/table.ts";
 import { BUSY_PUSH, MESSAGE_OUT_OF_ORDER } from "../../../resp/bound-connection.ts";
-import { bytesOf } from "../../../resp/byte-text.ts";
 import { ReplyError, SYNTAX } from "../../../resp/errors.ts";
 import { type ClientConnection, connectionOf } from "../../connections/client.ts";
 import type { Parts } from "../../execution/parts.ts";

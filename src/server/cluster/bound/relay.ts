@@ -1,10 +1,10 @@
 // Passes messages between the proxies that serve a pinned database, so that each can list, close and unblock the
 // clients of the others. A proxy keeps one bound connection to the owner for that. The node stores nothing about the
 // proxies' clients. resp/bound-connection.ts lists the messages.
+import { bytesOf } from "../../../base/byte-text.ts";
 import type { Client } from "../../../commands/context.ts";
 import { steadyMs } from "../../../io/clock.ts";
 import { RELAY_NOT_READY, RELAY_PUSH, RELAY_SILENCE_MS } from "../../../resp/bound-connection.ts";
-import { bytesOf } from "../../../resp/byte-text.ts";
 import { SYNTAX } from "../../../resp/errors.ts";
 import { type ClientConnection, connectionOf } from "../../connections/client.ts";
 import { bulk, type NodePubSub } from "../../pubsub/pubsub.ts";

@@ -1,5 +1,5 @@
 // Attributes the duration and the bytes of each call to its keys, in equal parts.
-import { hasSlot } from "../../../cluster/bus/slot-bitmap.ts";
+import { hasSlot } from "../../../base/slot-bitmap.ts";
 import { findKeys, KeyPositions } from "../../../commands/getkeys.ts";
 import type { HotKeyOptions } from "../../../commands/hot-keys.ts";
 import { randomFraction, randomWords } from "../../../io/random.ts";

@@ -29,9 +29,9 @@ import {
 } from "../../../../assembly/abi.ts";
 import { READ_WRITE } from "../../../acl/pattern-set.ts";
 import type { Selector } from "../../../acl/selector.ts";
+import { bytesOf } from "../../../base/byte-text.ts";
 import { flagBit } from "../../../commands/flags.ts";
 import type { Row } from "../../../commands/table.ts";
-import { bytesOf } from "../../../resp/byte-text.ts";
 import { NEEDS_EVICTION, NEEDS_MEMORY, NEEDS_PREPARATION } from "../../base/gates.ts";
 import type { ClientConnection } from "../../connections/client.ts";
 import type { CommandRunner } from "../command-runner.ts";

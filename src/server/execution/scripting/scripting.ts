@@ -1,4 +1,5 @@
 // Connects the Lua interpreter to the node: runs scripts and functions, and implements the host interface.
+import { toUnicode } from "../../../base/byte-text.ts";
 import type { LogLevel } from "../../../cluster/events.ts";
 import type { ScriptStats } from "../../../commands/administration.ts";
 import { copyArguments } from "../../../commands/blocking.ts";
@@ -10,12 +11,11 @@ import { readModule } from "../../../engine/wasm-files.ts";
 import { digest } from "../../../io/hash.ts";
 import { cpuSeconds } from "../../../io/process.ts";
 import type { PropagationTarget } from "../../../log/mutation-log.ts";
-import { toUnicode } from "../../../resp/byte-text.ts";
-import type { CompatVersion } from "../../../resp/compatibility.ts";
 import { SCRIPT_ERROR_MARK } from "../../../resp/bound-connection.ts";
+import type { CompatVersion } from "../../../resp/compatibility.ts";
 import { NO_SCRIPT, ReplyError } from "../../../resp/errors.ts";
 import { ScriptEngine } from "../../../scripting/engine.ts";
-import { cachedSize, type Script } from "../../../scripting/scripts.ts";
+import type { RuntimeParts } from "../../../scripting/runtime.ts";
 import type { Verdict } from "../../../scripting/sandbox/long-runs.ts";
 import { type ScriptFailure, type ScriptStop, SUSPENDED } from "../../../scripting/sandbox/sandbox.ts";
 import {
@@ -24,12 +24,12 @@ import {
   REPLICATE_REPLICAS,
   type ScriptHost,
 } from "../../../scripting/script-host.ts";
+import { cachedSize, type Script } from "../../../scripting/scripts.ts";
 import type { ScriptFlag } from "../../../scripting/shebang.ts";
-import type { RuntimeParts } from "../../../scripting/runtime.ts";
 import { type ClientConnection, connectionOf } from "../../connections/client.ts";
+import type { Parts } from "../parts.ts";
 import type { ScriptCalls } from "../script-calls.ts";
 import type { LongScripts, ScriptKind } from "./long-scripts.ts";
-import type { Parts } from "../parts.ts";
 
 const LEVELS: readonly LogLevel[] = ["debug", "verbose", "notice", "warning"];
 /** Index of the first key in EVAL and FCALL. */

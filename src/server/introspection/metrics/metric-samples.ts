@@ -1,13 +1,13 @@
 // The node's counters as Prometheus samples. They come from the same sources as INFO, never from its text.
+import { toUnicode } from "../../../base/byte-text.ts";
 import { clusterInfoFields } from "../../../cluster/requests/replies.ts";
-import { toUnicode } from "../../../resp/byte-text.ts";
 import { type Field, safeFieldName, safeFieldValue } from "../../../resp/info-fields.ts";
-import type { Labels, Sample } from "./exposition.ts";
-import { METRIC_NAMES } from "./names.ts";
 import { type ReplicaStatus, replicaStatus } from "../../replication/replica-status.ts";
 import type { Info } from "../info.ts";
-import { commandCounters, commandLatencies, databaseSizes, type SeriesParts } from "../sections/series.ts";
 import type { Parts } from "../parts.ts";
+import { commandCounters, commandLatencies, databaseSizes, type SeriesParts } from "../sections/series.ts";
+import type { Labels, Sample } from "./exposition.ts";
+import { METRIC_NAMES } from "./names.ts";
 
 interface SampleParts extends SeriesParts, Parts<"master" | "cluster" | "commandLogs" | "latencyMonitor"> {
   readonly info: Info;

@@ -1,9 +1,10 @@
 // The INFO sections about the process.
+import { fromUnicode } from "../../../base/byte-text.ts";
 import { BUILT_IN_MODULES, moduleFields } from "../../../commands/server/built-in-modules.ts";
-import { poller } from "../../../io/poller/process-poller.ts";
 import type { Config } from "../../../config/config.ts";
 import { VERSION } from "../../../config/version.ts";
 import { keyTimeUs, steadyMs } from "../../../io/clock.ts";
+import { poller } from "../../../io/poller/process-poller.ts";
 import {
   cpuSeconds,
   executable,
@@ -17,7 +18,6 @@ import { runtime } from "../../../io/runtime.ts";
 import { serviceManager } from "../../../io/service-manager.ts";
 import { commonNameFields } from "../../../io/tls/common-name.ts";
 import { expiryFields } from "../../../io/tls/expiry.ts";
-import { fromUnicode } from "../../../resp/byte-text.ts";
 import { REDIS_VERSIONS } from "../../../resp/compatibility.ts";
 import type { Field } from "../../../resp/info-fields.ts";
 import type { NodeTls } from "../../connections/tls.ts";

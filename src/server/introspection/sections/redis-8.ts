@@ -1,8 +1,8 @@
 // The INFO fields that Redis added after 7.0. INFO has them with `compat-version 8`, and the metrics always read
 // them. A field that slotmesh does not measure is omitted.
+import { fromUnicode } from "../../../base/byte-text.ts";
 import type { SlotMigrations } from "../../../commands/migration.ts";
 import { steadyMs } from "../../../io/clock.ts";
-import { fromUnicode } from "../../../resp/byte-text.ts";
 import type { Field } from "../../../resp/info-fields.ts";
 import { ratio, type Sections } from "../info.ts";
 import type { Parts } from "../parts.ts";

@@ -1,10 +1,10 @@
 // Invalidates imported keys for tracking clients, which may have cached them as missing. An import can have
 // millions of keys, so this scans the tracked keys instead, unless a client tracks a prefix (BCAST).
-import { LOOKUP_PEEK } from "../../../engine/keys.ts";
+import { bytesOf } from "../../../base/byte-text.ts";
 import { SlotSet } from "../../../cluster/bus/slot-map.ts";
-import { bytesOf } from "../../../resp/byte-text.ts";
-import { SlotKeyInvalidator, type SlotKeyInvalidatorParts } from "../../writes/slot-key-invalidator.ts";
+import { LOOKUP_PEEK } from "../../../engine/keys.ts";
 import type { KeyTracking } from "../../pubsub/tracking.ts";
+import { SlotKeyInvalidator, type SlotKeyInvalidatorParts } from "../../writes/slot-key-invalidator.ts";
 
 /** Tracked keys checked per step: a few hundred microseconds. */
 const STEP_KEYS = 256;

@@ -12,9 +12,10 @@ import {
   SLOT_COUNT,
 } from "../../../../assembly/abi.ts";
 import { RDB_VERSION } from "../../../../assembly/rdb/format.ts";
-import type { SlotBitmap } from "../../../cluster/bus/message.ts";
-import { bitmapOf } from "../../../cluster/bus/slot-bitmap.ts";
+import { bitmapOf, type SlotBitmap } from "../../../base/slot-bitmap.ts";
 import type { Client } from "../../../commands/context.ts";
+import type { Config } from "../../../config/config.ts";
+import { importingDatabase, inStage, liveDatabase } from "../../../engine/keyspace/staging.ts";
 import { monotonicUs } from "../../../io/clock.ts";
 import { formatControlRecord, parseControlRecord } from "../../../migration/control-records.ts";
 import { RequestSink } from "../../../rdb/as-requests.ts";
@@ -23,20 +24,18 @@ import { RdbReader } from "../../../rdb/reader.ts";
 import type { RdbKey, RdbSink } from "../../../rdb/sink.ts";
 import type { LongRequest } from "../../../resp/encode.ts";
 import { OUT_OF_MEMORY } from "../../../resp/errors.ts";
-import { SlotDeletions, type SlotDeletionsParts } from "./slot-deletions.ts";
-import { isDataError } from "../../persistence/load-errors.ts";
+import type { Cron } from "../../base/cron.ts";
 import type { ClientConnection } from "../../connections/client.ts";
 import type { Dispatcher } from "../../execution/dispatch.ts";
-import type { ExecutionFrame } from "../../writes/frame.ts";
-import type { ImportInvalidations } from "./import-invalidations.ts";
+import { isDataError } from "../../persistence/load-errors.ts";
 import type { BlockedKeys } from "../../pubsub/blocked-keys.ts";
-import type { ClusterAccess } from "./cluster-access.ts";
-import type { Cron } from "../../base/cron.ts";
-import type { ExportTracker } from "./export-tracker.ts";
-import type { Config } from "../../../config/config.ts";
-import { ImportMemory, type ImportSize } from "./import-memory.ts";
 import type { Eviction } from "../../writes/eviction.ts";
-import { importingDatabase, inStage, liveDatabase } from "../../../engine/keyspace/staging.ts";
+import type { ExecutionFrame } from "../../writes/frame.ts";
+import type { ClusterAccess } from "./cluster-access.ts";
+import type { ExportTracker } from "./export-tracker.ts";
+import type { ImportInvalidations } from "./import-invalidations.ts";
+import { ImportMemory, type ImportSize } from "./import-memory.ts";
+import { SlotDeletions, type SlotDeletionsParts } from "./slot-deletions.ts";
 
 /** Time limit of one `clearStep`. */
 const CLEAR_BUDGET_US = 2000;

@@ -1,18 +1,17 @@
 // Deletes the keys of exported slots and aborted imports. The keys are in a staging database, so they can be
 // deleted incrementally. Notifies replicas, and clients that track or WATCH the keys.
 import { IMPORTING_DATABASE, EXPIRED_ALIVE, SLOT_COUNT } from "../../../../assembly/abi.ts";
-import type { SlotBitmap } from "../../../cluster/bus/message.ts";
-import { hasSlot } from "../../../cluster/bus/slot-bitmap.ts";
+import { byteText } from "../../../base/byte-text.ts";
+import { hasSlot, type SlotBitmap } from "../../../base/slot-bitmap.ts";
 import { SlotSet } from "../../../cluster/bus/slot-map.ts";
-import { monotonicUs } from "../../../io/clock.ts";
-import { byteText } from "../../../resp/byte-text.ts";
-import type { Pauses } from "../../writes/pauses.ts";
-import type { KeyFeed } from "../../writes/key-feed.ts";
-import type { Changes } from "../../writes/changes.ts";
-import type { Snapshots } from "../../persistence/snapshots.ts";
-import type { KeyspaceParts } from "../../../rdb/keyspace-sink.ts";
-import { inStage, liveDatabase, type Stage } from "../../../engine/keyspace/staging.ts";
 import type { KeyVisitor } from "../../../engine/keyspace/key-list.ts";
+import { inStage, liveDatabase, type Stage } from "../../../engine/keyspace/staging.ts";
+import { monotonicUs } from "../../../io/clock.ts";
+import type { KeyspaceParts } from "../../../rdb/keyspace-sink.ts";
+import type { Snapshots } from "../../persistence/snapshots.ts";
+import type { Changes } from "../../writes/changes.ts";
+import type { KeyFeed } from "../../writes/key-feed.ts";
+import type { Pauses } from "../../writes/pauses.ts";
 
 /** Keys deleted per step: a few hundred microseconds. */
 const STEP_KEYS = 128;

@@ -1,10 +1,10 @@
 // The source side of an atomic slot migration: executes the effects of migration/slot-export.ts. Sends a
 // snapshot of the slots, followed by all their later changes.
-import type { NodeTls } from "../../connections/tls.ts";
 import { SLOT_COUNT } from "../../../../assembly/abi.ts";
-import { rangeWords, type SlotRange } from "../../../cluster/bus/slot-bitmap.ts";
+import { rangeWords, type SlotRange } from "../../../base/slot-bitmap.ts";
 import { transferStatusOf, checkCanExport } from "../../../cluster/requests/ownership-transfer.ts";
 import type { Refusal } from "../../../cluster/requests/request.ts";
+import type { Config } from "../../../config/config.ts";
 import type { Keys } from "../../../engine/keys.ts";
 import { monotonicMs, monotonicUs, nowMs, soon } from "../../../io/clock.ts";
 import { afterReplies } from "../../../io/output/write-batch.ts";
@@ -20,20 +20,20 @@ import { formatIndexChange } from "../../../rdb/indexes/stored-index.ts";
 import { Snapshot, type SnapshotSource } from "../../../rdb/snapshot.ts";
 import { RdbWriter } from "../../../rdb/writer.ts";
 import { encodeRequest } from "../../../resp/encode.ts";
-import type { ClusterAccess } from "./cluster-access.ts";
-import type { Config } from "../../../config/config.ts";
-import type { Pauses } from "../../writes/pauses.ts";
+import { MemorySum } from "../../base/memory-sum.ts";
+import type { NodeTls } from "../../connections/tls.ts";
 import { dataErrorText } from "../../persistence/snapshot-file.ts";
 import type { Snapshots } from "../../persistence/snapshots.ts";
+import type { StoredCatalog } from "../../persistence/stored-catalog.ts";
 import type { Changes } from "../../writes/changes.ts";
+import type { Pauses } from "../../writes/pauses.ts";
+import type { PeerLink } from "../peer-link.ts";
+import type { ClusterAccess } from "./cluster-access.ts";
 import type { ExportTracker } from "./export-tracker.ts";
 import { JobTimes } from "./job-times.ts";
-import type { PeerLink } from "../peer-link.ts";
-import { MemorySum } from "../../base/memory-sum.ts";
 import { openMigrationLink } from "./migration-link.ts";
-import type { StoredCatalog } from "../../persistence/stored-catalog.ts";
-import { SlotLog, STORES_INDEXES } from "./slot-log.ts";
 import { cannotStoreText, pinnedTargetObstacle } from "./pinned-target.ts";
+import { SlotLog, STORES_INDEXES } from "./slot-log.ts";
 
 /** Time limit of one snapshot step. */
 const BUDGET_US = 1000;

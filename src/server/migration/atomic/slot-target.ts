@@ -1,8 +1,12 @@
 // The target side of an atomic slot migration: executes the effects of migration/slot-import.ts. The source
 // sends an RDB of the slots and then commands, which run in the staging database.
 import { IMPORTING_DATABASE } from "../../../../assembly/abi.ts";
-import type { SlotRange } from "../../../cluster/bus/slot-bitmap.ts";
+import type { SlotRange } from "../../../base/slot-bitmap.ts";
 import { checkCanImport } from "../../../cluster/requests/ownership-transfer.ts";
+import type { StreamPosition } from "../../../cluster/state/handovers.ts";
+import type { DatabaseScope } from "../../../commands/databases.ts";
+import type { PinnedDatabases } from "../../../engine/keyspace/pinned-databases.ts";
+import { importingDatabase, isImporting } from "../../../engine/keyspace/staging.ts";
 import { monotonicMs, nowMs, soon } from "../../../io/clock.ts";
 import type { Connection } from "../../../io/sockets.ts";
 import { SlotImport, type ImportEffect, type ImportEvent } from "../../../migration/slot-import.ts";
@@ -12,19 +16,15 @@ import { ReplyError } from "../../../resp/errors.ts";
 import type { Conditions } from "../../base/conditions.ts";
 import type { ClientConnection } from "../../connections/client.ts";
 import type { Clients } from "../../connections/clients.ts";
-import type { ClusterAccess } from "./cluster-access.ts";
-import type { Pauses } from "../../writes/pauses.ts";
 import { createStreamClient } from "../../execution/stream-client.ts";
-import { type ImportIndexingParts, measureImportWork } from "./import-indexing.ts";
-import { JobTimes } from "./job-times.ts";
-import type { ImportSnapshotLoader, ImportStaging } from "./import-staging.ts";
-import { importingDatabase, isImporting } from "../../../engine/keyspace/staging.ts";
-import { SELECT_RECORD, STORES_INDEXES } from "./slot-log.ts";
 import type { StoredCatalog } from "../../persistence/stored-catalog.ts";
 import { replicaWithoutIndexes } from "../../replication/pinned-replicas.ts";
-import type { PinnedDatabases } from "../../../engine/keyspace/pinned-databases.ts";
-import type { DatabaseScope } from "../../../commands/databases.ts";
-import type { StreamPosition } from "../../../cluster/state/handovers.ts";
+import type { Pauses } from "../../writes/pauses.ts";
+import type { ClusterAccess } from "./cluster-access.ts";
+import { type ImportIndexingParts, measureImportWork } from "./import-indexing.ts";
+import type { ImportSnapshotLoader, ImportStaging } from "./import-staging.ts";
+import { JobTimes } from "./job-times.ts";
+import { SELECT_RECORD, STORES_INDEXES } from "./slot-log.ts";
 
 /** A slow target can need longer for the socket's buffers than the source's timeout, so it reports its progress. */
 const KEEPALIVE_BYTES = 1 << 18;

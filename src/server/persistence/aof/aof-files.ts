@@ -1,4 +1,7 @@
 // The AOF's directory and manifest, and the migration of a single-file AOF from before Redis 7.
+import { bytesOf, toUnicode } from "../../../base/byte-text.ts";
+import type { AppendFile } from "../../../io/append-file/append-file.ts";
+import { recoverFromJournal } from "../../../io/append-file/sync-journal.ts";
 import {
   absolute,
   attempt,
@@ -18,6 +21,10 @@ import {
   replaceFileSteps,
   sizeOf,
 } from "../../../io/disk.ts";
+import { syncDirectory } from "../../../io/files/fsync.ts";
+import { runBlocking, type SyncSteps } from "../../../io/files/sync-steps.ts";
+import { ClosedFile, type TrackedFile } from "../../../io/files/tracked-file.ts";
+import { journalOf } from "../../../io/journal.ts";
 import {
   type AofManifest,
   type AofPart,
@@ -29,15 +36,8 @@ import {
   withoutFiles,
   withoutHistory,
 } from "../../../log/aof-manifest.ts";
-import { bytesOf, toUnicode } from "../../../resp/byte-text.ts";
-import { syncDirectory } from "../../../io/files/fsync.ts";
-import { runBlocking, type SyncSteps } from "../../../io/files/sync-steps.ts";
-import { ClosedFile, type TrackedFile } from "../../../io/files/tracked-file.ts";
-import type { AppendFile } from "../../../io/append-file/append-file.ts";
-import { journalOf } from "../../../io/journal.ts";
-import { recoverFromJournal } from "../../../io/append-file/sync-journal.ts";
-import { DataFileName, type DataFileParts } from "../data-file-name.ts";
 import { DataFileLock } from "../data-file-lock.ts";
+import { DataFileName, type DataFileParts } from "../data-file-name.ts";
 import { cannotLoad } from "../load-errors.ts";
 
 /** The suffix after `appendfilename` of an incomplete base file, position file or file of marks. */

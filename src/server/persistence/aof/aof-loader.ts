@@ -1,15 +1,15 @@
 // Loads the AOF's files in order. Only the last non-empty file may end inside a command or in zeros, as
 // after a crash, and is then truncated. Any other error stops the startup: continuing would lose data.
+import { toUnicode } from "../../../base/byte-text.ts";
 import { sizeWithoutZeroTail } from "../../../io/append-file/repair.ts";
 import { steadyMs } from "../../../io/clock.ts";
 import { DiskError, InputFile, truncate } from "../../../io/disk.ts";
 import { crc32a } from "../../../io/hash.ts";
 import type { AckState } from "../../../log/aof-ack-state.ts";
+import { partsOf } from "../../../log/aof-manifest.ts";
 import type { StreamPosition } from "../../../log/aof-position.ts";
 import { AofError } from "../../../log/aof-scanner.ts";
 import { endsWithCommand } from "../../../log/aof-tail.ts";
-import { partsOf } from "../../../log/aof-manifest.ts";
-import { toUnicode } from "../../../resp/byte-text.ts";
 import { cannotLoad, describeDataError, isDataError } from "../load-errors.ts";
 import { type DataLoad, type Loaded, type LoadProgress, secondsSince, SteppedLoad } from "../stepped-load.ts";
 import type { AofFiles } from "./aof-files.ts";

@@ -1,27 +1,27 @@
 // Replays one file of the AOF: an RDB, commands, or an RDB followed by commands (before Redis 7). Commands
 // run like those of a master's stream.
 import { EXPIRED_ALIVE } from "../../../../assembly/abi.ts";
-import { unconnected } from "../../../io/sockets.ts";
+import { joinBytes } from "../../../base/copies.ts";
+import type { Config } from "../../../config/config.ts";
 import { crc32a } from "../../../io/hash.ts";
+import type { Log } from "../../../io/serving/log.ts";
+import { unconnected } from "../../../io/sockets.ts";
 import type { AckState } from "../../../log/aof-ack-state.ts";
 import type { StreamPosition } from "../../../log/aof-position.ts";
 import { AofError, AofScanner } from "../../../log/aof-scanner.ts";
-import type { Changes } from "../../writes/changes.ts";
-import { codecOf, KeyspaceSink, type KeyspaceParts } from "../../../rdb/keyspace-sink.ts";
 import { hasRdbSignature, RDB_SIGNATURE_BYTES } from "../../../rdb/header.ts";
+import { codecOf, KeyspaceSink, type KeyspaceParts } from "../../../rdb/keyspace-sink.ts";
 import { RdbReader } from "../../../rdb/reader.ts";
-import { joinBytes } from "../../../resp/copies.ts";
 import { SYNTAX } from "../../../resp/errors.ts";
+import type { Emitter } from "../../base/emitter.ts";
 import type { ClientConnection } from "../../connections/client.ts";
 import type { Clients } from "../../connections/clients.ts";
-import type { Log } from "../../../io/serving/log.ts";
 import type { Dispatcher } from "../../execution/dispatch.ts";
-import type { DataReader } from "../stepped-load.ts";
 import type { NodeFunctions } from "../../execution/scripting/functions.ts";
 import { createStreamClient } from "../../execution/stream-client.ts";
-import type { Config } from "../../../config/config.ts";
-import type { Emitter } from "../../base/emitter.ts";
+import type { Changes } from "../../writes/changes.ts";
 import { verifiesRdb } from "../dump-loader.ts";
+import type { DataReader } from "../stepped-load.ts";
 import type { StoredCatalog } from "../stored-catalog.ts";
 
 /** A file of commands starts with a RESP array or an annotation. */

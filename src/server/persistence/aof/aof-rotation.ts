@@ -2,6 +2,7 @@
 //
 // While the AOF is on, a rewrite saves its manifests in the background. Call `finishNow` before any other change to the
 // manifest or the state.
+import { toUnicode } from "../../../base/byte-text.ts";
 import type { Config } from "../../../config/config.ts";
 import { AppendFile } from "../../../io/append-file/append-file.ts";
 import { DiskError, exists, remove, rename, sizeOf } from "../../../io/disk.ts";
@@ -15,7 +16,6 @@ import {
   withBase,
   withIncrement,
 } from "../../../log/aof-manifest.ts";
-import { toUnicode } from "../../../resp/byte-text.ts";
 import { SnapshotFile, type SnapshotFileParts } from "../snapshot-file.ts";
 import type { AofFiles } from "./aof-files.ts";
 import type { AofWriter } from "./aof-writer.ts";

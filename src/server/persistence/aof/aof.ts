@@ -2,20 +2,20 @@
 // aof-writer.ts describes what each fsync policy guarantees. This file turns the AOF on and off:
 // off -> waiting for the first base -> on.
 import { RDB_VERSION } from "../../../../assembly/rdb/format.ts";
+import { toUnicode } from "../../../base/byte-text.ts";
 import type { AppendOnly } from "../../../commands/administration.ts";
 import type { Config } from "../../../config/config.ts";
 import { ConfigError } from "../../../config/kinds.ts";
 import { monotonicMs } from "../../../io/clock.ts";
 import { DiskError, problemOf } from "../../../io/disk.ts";
 import { runBlocking } from "../../../io/files/sync-steps.ts";
+import { crc32a } from "../../../io/hash.ts";
 import type { Log } from "../../../io/serving/log.ts";
 import { StartError } from "../../../io/serving/start-error.ts";
-import { crc32a } from "../../../io/hash.ts";
-import { type AofManifest, nextBase, partsOf, withBase } from "../../../log/aof-manifest.ts";
 import { type AckState, ackStateLines } from "../../../log/aof-ack-state.ts";
+import { type AofManifest, nextBase, partsOf, withBase } from "../../../log/aof-manifest.ts";
 import type { StreamPosition } from "../../../log/aof-position.ts";
 import { AofStream } from "../../../log/aof-stream.ts";
-import { toUnicode } from "../../../resp/byte-text.ts";
 import { LOADING } from "../../../resp/errors.ts";
 import type { Conditions } from "../../base/conditions.ts";
 import type { LatencyMonitor } from "../../base/latency-monitor.ts";

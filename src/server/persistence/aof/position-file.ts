@@ -6,6 +6,8 @@
 // The manifest does not list the file, so other programs ignore it. The header identifies each AOF file by
 // inode, size and modification time. The position is therefore void once any program has changed, replaced or
 // copied the AOF. The change time is left out, because container runtimes change the owner at every mount.
+import { byteText, bytesOf } from "../../../base/byte-text.ts";
+import { joinBytes } from "../../../base/copies.ts";
 import {
   contentVersionOf,
   DiskError,
@@ -19,8 +21,6 @@ import { digest } from "../../../io/hash.ts";
 import type { Log } from "../../../io/serving/log.ts";
 import { partsOf } from "../../../log/aof-manifest.ts";
 import type { PreviousId } from "../../../replication/history.ts";
-import { byteText, bytesOf } from "../../../resp/byte-text.ts";
-import { joinBytes } from "../../../resp/copies.ts";
 import type { AofFiles } from "./aof-files.ts";
 
 /** The most bytes of the backlog that are saved. More would delay the shutdown. */

@@ -1,5 +1,6 @@
 // A node that has the lease and has fenced its predecessors. It ships the AOF, and admits writes only as long as the
 // bucket can keep up with them.
+import { fromUnicode } from "../../../base/byte-text.ts";
 import { type Bucket, ignoreBucketError } from "../../../bucket/bucket.ts";
 import { appendFence, type NewestState } from "../../../bucket/history.ts";
 import { FENCE } from "../../../bucket/layout.ts";
@@ -8,7 +9,6 @@ import { monotonicMs, nowMs } from "../../../io/clock.ts";
 import { InputFile, problemOf } from "../../../io/disk.ts";
 import { runBlocking, type SyncSteps } from "../../../io/files/sync-steps.ts";
 import type { AofPart } from "../../../log/aof-manifest.ts";
-import { fromUnicode } from "../../../resp/byte-text.ts";
 import type { Field } from "../../../resp/info-fields.ts";
 import { BaseFile } from "./base-file.ts";
 import type { Mark, Marks } from "./marks.ts";

@@ -4,9 +4,9 @@
 // - Keys that a client watches, caches or is blocked on are deleted one by one, which notifies that client.
 // - Search indexes learn that the slot has changed (keyspace/unreported.ts), and purge it incrementally.
 import { DATABASE_COUNT, EVENT_DEL, NO_SLOT } from "../../../../assembly/abi.ts";
+import { bytesOf } from "../../../base/byte-text.ts";
 import { parseSlot } from "../../../cluster/requests/request.ts";
 import type { LogRecord } from "../../../log/mutation-log.ts";
-import { bytesOf } from "../../../resp/byte-text.ts";
 import type { Parts } from "../../execution/parts.ts";
 import type { Preparation, Preparer } from "../../execution/preparation/preparer.ts";
 import type { NodeTransactions } from "../../execution/transactions.ts";

@@ -1,19 +1,19 @@
 // Runs a search command on all shards, for a client of this node.
 import type { User, Users } from "../../../acl/users.ts";
+import { isSameLineage, isSameVersion, supersedes } from "../../../catalog/catalog.ts";
+import { tombstoneOf } from "../../../catalog/reconciliation.ts";
 import { isMaster } from "../../../cluster/node.ts";
+import type { Answer } from "../../../cluster/shard-queries/coverage.ts";
+import { countShardsWithSlots } from "../../../cluster/shard-queries/shard-slots.ts";
 import type { ClusterState } from "../../../cluster/state.ts";
 import type { Scan } from "../../../engine/search/model.ts";
 import { monotonicMs, nowMs } from "../../../io/clock.ts";
 import { randomHex } from "../../../io/random.ts";
 import { ReplyError } from "../../../resp/errors.ts";
 import type { Reply } from "../../../resp/reply.ts";
-import { isSameLineage, isSameVersion, supersedes } from "../../../catalog/catalog.ts";
-import type { Catalog, CatalogEntry, IndexEntry } from "../../../search/catalog.ts";
 import type { Table } from "../../../search/aggregate/run/execution.ts";
-import type { Answer } from "../../../search/cluster/coverage.ts";
+import type { Catalog, CatalogEntry, IndexEntry } from "../../../search/catalog.ts";
 import type { Lookup, Question } from "../../../search/cluster/messages.ts";
-import { tombstoneOf } from "../../../catalog/reconciliation.ts";
-import { countShardsWithSlots } from "../../../search/cluster/shard-slots.ts";
 import { STATISTICS, statisticsFor, sumStatistics } from "../../../search/cluster/statistics.ts";
 import { TABLE } from "../../../search/cluster/tables.ts";
 import { NOTHING, RESULTS, STATS, TAGS } from "../../../search/cluster/words.ts";
@@ -26,18 +26,18 @@ import { mergeResults } from "../../../search/results/merge.ts";
 import type { Results } from "../../../search/results/model.ts";
 import { writeResults } from "../../../search/results/reply.ts";
 import { tagFieldOf, writeTags } from "../../../search/results/tags.ts";
+import { RETRY_WINDOW_MS } from "../../peers/retries.ts";
 import type { SearchAccess } from "../access.ts";
 import type { AggregationKind, Aggregations } from "../aggregations.ts";
 import type { Revision } from "../cluster-link.ts";
 import type { Indexes } from "../indexes.ts";
 import type { Profile } from "../profile.ts";
+import { nameOf } from "./access.ts";
 import { Alteration } from "./alteration.ts";
 import { Gathering, type Inquiry } from "./gathering.ts";
 import type { Operation } from "./operation.ts";
 import type { SearchPeers } from "./peers.ts";
 import { areAllMasters, askArbiter, askQuorum, lookUp } from "./quorum.ts";
-import { RETRY_WINDOW_MS } from "../../catalogs/retries.ts";
-import { nameOf } from "./access.ts";
 
 /** Added to a shard's time limit, so that its own error arrives first. */
 const TRANSIT_MS = 1000;

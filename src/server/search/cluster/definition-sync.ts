@@ -4,12 +4,12 @@
 // indexes has no traffic. A node that returns with a dropped index has a definition, and so learns of the drop.
 import { entriesNewerThan } from "../../../catalog/reconciliation.ts";
 import { isSuspectedOrFailed } from "../../../cluster/node.ts";
+import { activeMasters } from "../../../cluster/shard-queries/shard-slots.ts";
 import { soon } from "../../../io/clock.ts";
 import type { Log } from "../../../io/serving/log.ts";
-import { activeMasters } from "../../../search/cluster/shard-slots.ts";
 import type { IndexDefinition } from "../../../search/definition/model.ts";
-import { AntiEntropy, COMPARISON_TIMEOUT_MS } from "../../catalogs/anti-entropy.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
+import { AntiEntropy, COMPARISON_TIMEOUT_MS } from "../../peers/anti-entropy.ts";
 import type { SearchPeers } from "./peers.ts";
 import type { SharedCatalog } from "./shared-catalog.ts";
 

@@ -1,15 +1,18 @@
 // Asks the masters one question, in rounds, until their answers cover every slot once (search/cluster/coverage.ts).
+import { supersedes } from "../../../catalog/catalog.ts";
+import { newestOf } from "../../../catalog/reconciliation.ts";
 import { type ClusterNode, isMaster } from "../../../cluster/node.ts";
+import { type Answer, Coverage, type Outcome } from "../../../cluster/shard-queries/coverage.ts";
+import { activeMasters } from "../../../cluster/shard-queries/shard-slots.ts";
 import type { ClusterState } from "../../../cluster/state.ts";
 import { monotonicMs } from "../../../io/clock.ts";
 import { ReplyError } from "../../../resp/errors.ts";
-import { supersedes } from "../../../catalog/catalog.ts";
 import type { Catalog, CatalogEntry } from "../../../search/catalog.ts";
-import { type Answer, Coverage, type Outcome } from "../../../search/cluster/coverage.ts";
 import { entriesOf, type Question, type Response } from "../../../search/cluster/messages.ts";
-import { newestOf } from "../../../catalog/reconciliation.ts";
-import { activeMasters } from "../../../search/cluster/shard-slots.ts";
 import type { Codec } from "../../../search/cluster/words.ts";
+import { labelOf } from "../../peers/peers.ts";
+import { holdsNothing, outcomeOfAnswer } from "../../peers/slot-report.ts";
+import type { Operation } from "./operation.ts";
 import {
   isUnknownOperation,
   isUnknownOption,
@@ -17,9 +20,6 @@ import {
   type SearchPeers,
   throwIfFinal,
 } from "./peers.ts";
-import { labelOf } from "../../catalogs/peers.ts";
-import { holdsNothing, outcomeOfAnswer } from "../../catalogs/slot-report.ts";
-import type { Operation } from "./operation.ts";
 
 export interface Inquiry<Value> {
   readonly entry: CatalogEntry;

@@ -1,16 +1,16 @@
 // Builds the part of the search layer that a node in cluster mode adds: the shard, the coordinator and anti-entropy.
 import type { BaseLayer } from "../../base/layer.ts";
-import type { ConnectionsLayer } from "../../connections/layer.ts";
-import type { WritesLayer } from "../../writes/layer.ts";
-import type { PubSubLayer } from "../../pubsub/layer.ts";
-import type { ExecutionLayer } from "../../execution/layer.ts";
-import type { ReplicationLayer } from "../../replication/layer.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
-import { Peers } from "../../catalogs/peers.ts";
+import type { ConnectionsLayer } from "../../connections/layer.ts";
+import type { ExecutionLayer } from "../../execution/layer.ts";
+import { Peers } from "../../peers/peers.ts";
+import type { PubSubLayer } from "../../pubsub/layer.ts";
+import type { ReplicationLayer } from "../../replication/layer.ts";
+import type { WritesLayer } from "../../writes/layer.ts";
 import type { SearchAccess } from "../access.ts";
 import type { Aggregations } from "../aggregations.ts";
-import type { Cursors } from "../cursors.ts";
 import type { ClusterSearch } from "../cluster-link.ts";
+import type { Cursors } from "../cursors.ts";
 import type { DocumentDeletions } from "../deletions.ts";
 import type { Indexes } from "../indexes.ts";
 import type { IndexMaintenance } from "../maintenance.ts";

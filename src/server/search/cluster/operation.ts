@@ -1,6 +1,6 @@
 // One search command while other nodes work on it. It proceeds in steps, each of which follows some responses.
 import { ReplyError } from "../../../resp/errors.ts";
-import { Retries } from "../../catalogs/retries.ts";
+import { Retries } from "../../peers/retries.ts";
 import type { Write } from "../deferred-reply.ts";
 
 /** Receives the reply, or the error that takes its place. */

@@ -1,6 +1,7 @@
 // The connections that carry the messages of search.
 import type { Failure } from "../../../catalog/messages.ts";
 import type { ClusterNode } from "../../../cluster/node.ts";
+import { MALFORMED } from "../../../cluster/shard-queries/word-reader.ts";
 import { ReplyError } from "../../../resp/errors.ts";
 import {
   parseResponse,
@@ -8,9 +9,8 @@ import {
   requestWords,
   type Response,
 } from "../../../search/cluster/messages.ts";
-import { MALFORMED } from "../../../search/cluster/words.ts";
-import type { Protocol } from "../../catalogs/peer-connection.ts";
-import { labelOf, type Peers } from "../../catalogs/peers.ts";
+import type { Protocol } from "../../peers/peer-connection.ts";
+import { labelOf, type Peers } from "../../peers/peers.ts";
 
 export type SearchPeers = Peers<Request, Response>;
 

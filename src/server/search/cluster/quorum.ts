@@ -1,15 +1,15 @@
 // Reads or writes one definition on all reachable masters. At least half of the masters with slots must take part,
 // so that a node in a minority can neither miss a change nor make one that is lost with it.
+import { supersedes } from "../../../catalog/catalog.ts";
 import type { ClusterNode } from "../../../cluster/node.ts";
+import { activeMasters, countShardsWithSlots } from "../../../cluster/shard-queries/shard-slots.ts";
 import type { ClusterState } from "../../../cluster/state.ts";
 import { ReplyError } from "../../../resp/errors.ts";
 import { Catalog, type CatalogEntry } from "../../../search/catalog.ts";
 import { entriesOf, type Lookup, type Request, type Response } from "../../../search/cluster/messages.ts";
-import { supersedes } from "../../../catalog/catalog.ts";
-import { activeMasters, countShardsWithSlots } from "../../../search/cluster/shard-slots.ts";
+import { labelOf } from "../../peers/peers.ts";
 import type { Operation } from "./operation.ts";
 import { isUnknownOperation, OLDER_RELEASE, type SearchPeers, throwIfFinal } from "./peers.ts";
-import { labelOf } from "../../catalogs/peers.ts";
 
 /** A master that takes longer counts as unreachable, and receives the change later. */
 const TIMEOUT_MS = 3000;

@@ -1,18 +1,18 @@
 // Passes FT.CURSOR to the node that has the cursor, because a cluster client or the proxy may send it to any node.
 import type { User, Users } from "../../../acl/users.ts";
 import type { ClusterNode } from "../../../cluster/node.ts";
+import { WordReader } from "../../../cluster/shard-queries/word-reader.ts";
 import type { ClusterState } from "../../../cluster/state.ts";
 import { ReplyError } from "../../../resp/errors.ts";
 import { noSuchCursor, parseCursorRequest } from "../../../search/aggregate/plan/cursor.ts";
 import { writeCursorReply } from "../../../search/aggregate/reply.ts";
 import { CHUNK } from "../../../search/cluster/tables.ts";
-import { WordReader } from "../../../search/cluster/words.ts";
-import { labelOf } from "../../catalogs/peers.ts";
-import { RETRY_WINDOW_MS } from "../../catalogs/retries.ts";
+import { labelOf } from "../../peers/peers.ts";
+import { RETRY_WINDOW_MS } from "../../peers/retries.ts";
 import { type Cursors, mayHaveCursor } from "../cursors.ts";
+import { nameOf } from "./access.ts";
 import type { Operation } from "./operation.ts";
 import type { SearchPeers } from "./peers.ts";
-import { nameOf } from "./access.ts";
 
 interface RemoteCursorsParts {
   readonly cursors: Cursors;

@@ -1,27 +1,26 @@
 // Answers the requests of coordinators, this node's own included. Each answer is computed in one step, together with
-// its report of slots (catalogs/slot-report.ts).
+// its report of slots (peers/slot-report.ts).
 import type { User, Users } from "../../../acl/users.ts";
-import type { SlotBitmap } from "../../../cluster/bus/message.ts";
-import { emptyBitmap, isEmptyBitmap } from "../../../cluster/bus/slot-bitmap.ts";
+import { emptyBitmap, isEmptyBitmap, type SlotBitmap } from "../../../base/slot-bitmap.ts";
+import { isSameVersion } from "../../../catalog/catalog.ts";
+import { unavailable } from "../../../catalog/messages.ts";
+import { type CoveredSlots, coveredSlots, without } from "../../../cluster/shard-queries/shard-slots.ts";
 import type { Keys } from "../../../engine/keys.ts";
 import type { Visibility } from "../../../engine/search/model.ts";
 import { monotonicMs } from "../../../io/clock.ts";
 import { ReplyError } from "../../../resp/errors.ts";
-import { isSameVersion } from "../../../catalog/catalog.ts";
-import { unavailable } from "../../../catalog/messages.ts";
+import { parseCursorRequest } from "../../../search/aggregate/plan/cursor.ts";
 import { isRead, type QueryRequest, type Request, type Response } from "../../../search/cluster/messages.ts";
-import { type CoveredSlots, coveredSlots, without } from "../../../search/cluster/shard-slots.ts";
 import { measuredFilter, STATISTICS } from "../../../search/cluster/statistics.ts";
 import { CHUNK, TABLE } from "../../../search/cluster/tables.ts";
 import { RESULTS, STATS, TAGS } from "../../../search/cluster/words.ts";
-import { parseCursorRequest } from "../../../search/aggregate/plan/cursor.ts";
 import type { IndexDefinition } from "../../../search/definition/model.ts";
 import { parseSearch } from "../../../search/query/parse.ts";
 import { shardQuery } from "../../../search/results/merge.ts";
 import { tagFieldOf } from "../../../search/results/tags.ts";
 import type { Conditions } from "../../base/conditions.ts";
-import { SlotReport } from "../../catalogs/slot-report.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
+import { SlotReport } from "../../peers/slot-report.ts";
 import type { ExecutionFrame } from "../../writes/frame.ts";
 import type { SearchAccess } from "../access.ts";
 import { type Aggregations, parsePlan } from "../aggregations.ts";

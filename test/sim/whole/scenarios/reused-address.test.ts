@@ -3,7 +3,7 @@ import { expect } from "bun:test";
 import { surveyDeployment } from "../../../../src/copy/deployment.ts";
 import { prepareDestination } from "../../../../src/copy/target/destination.ts";
 import { TargetWriter } from "../../../../src/copy/target/writer.ts";
-import { Monitor } from "../../../../src/monitor/monitor.ts";
+import { Monitor } from "../../../../src/dashboard/polling/monitor.ts";
 import type { Simulation } from "../../io/simulation.ts";
 import type { Cluster } from "../cluster.ts";
 import { PORT } from "../connection.ts";

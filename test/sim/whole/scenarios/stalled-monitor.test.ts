@@ -1,6 +1,6 @@
 // Tests that the dashboard's monitor distinguishes a stall of its own process from an outage of a node.
 import { expect } from "bun:test";
-import { Monitor } from "../../../../src/monitor/monitor.ts";
+import { Monitor } from "../../../../src/dashboard/polling/monitor.ts";
 import type { Simulation } from "../../io/simulation.ts";
 import { PORT } from "../connection.ts";
 import type { Server } from "../server.ts";

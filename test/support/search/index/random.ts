@@ -1,4 +1,5 @@
 // Random documents and queries over a small vocabulary, so that most queries have results.
+import { fromUnicode } from "../../../../src/base/byte-text.ts";
 import {
   type Filter,
   type Point,
@@ -7,7 +8,6 @@ import {
   SCORERS,
   type TermPattern,
 } from "../../../../src/engine/search/model.ts";
-import { fromUnicode } from "../../../../src/resp/byte-text.ts";
 import type { Random } from "../../random.ts";
 import { ALL, type Content, FIELD, queryOf } from "./fixture.ts";
 

@@ -1,4 +1,5 @@
 // Answers a query of the engine's index by testing every document.
+import { toUnicode } from "../../../../src/base/byte-text.ts";
 import {
   type Filter,
   type IndexedDocument,
@@ -9,7 +10,6 @@ import {
   type TermPattern,
   WORD_BITS,
 } from "../../../../src/engine/search/model.ts";
-import { toUnicode } from "../../../../src/resp/byte-text.ts";
 
 export interface Match {
   readonly key: string;

@@ -2,10 +2,10 @@
 // message.
 import { describe, expect, test } from "bun:test";
 import * as fc from "fast-check";
+import { emptyBitmap } from "../../../../src/base/slot-bitmap.ts";
 import { decodeFrame, encodeMessage } from "../../../../src/cluster/bus/codec.ts";
 import { FrameDecoder } from "../../../../src/cluster/bus/frames.ts";
 import type { Body, BusMessage, GossipEntry, Header } from "../../../../src/cluster/bus/message.ts";
-import { emptyBitmap } from "../../../../src/cluster/bus/slot-bitmap.ts";
 import { body, header, message } from "../../../support/bus/bus-messages.ts";
 import { feed } from "../../../support/bus/frames.ts";
 import { repetitions } from "../../../support/repetitions.ts";

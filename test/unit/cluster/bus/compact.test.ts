@@ -4,14 +4,14 @@
 import { describe, expect, test } from "bun:test";
 import * as fc from "fast-check";
 import { pack } from "msgpackr/pack";
+import { addRanges, emptyBitmap } from "../../../../src/base/slot-bitmap.ts";
 import { encodeMessage } from "../../../../src/cluster/bus/codec.ts";
 import { isFlatArray } from "../../../../src/cluster/bus/compact/frame.ts";
 import { packSlots, unpackSlots } from "../../../../src/cluster/bus/compact/slots.ts";
 import { FrameDecoder } from "../../../../src/cluster/bus/frames.ts";
-import { LinkCodec, SharedCodec } from "../../../../src/cluster/bus/link-codec.ts";
 import { buildInterest } from "../../../../src/cluster/bus/interest.ts";
+import { LinkCodec, SharedCodec } from "../../../../src/cluster/bus/link-codec.ts";
 import type { Body, BusMessage, GossipEntry, Header } from "../../../../src/cluster/bus/message.ts";
-import { addRanges, emptyBitmap } from "../../../../src/cluster/bus/slot-bitmap.ts";
 import { message } from "../../../support/bus/bus-messages.ts";
 import { feed } from "../../../support/bus/frames.ts";
 import { repetitions } from "../../../support/repetitions.ts";

@@ -2,16 +2,16 @@
 // any input, the state machine must not throw, buffers and epochs must stay bounded, and nodes.conf must
 // match the state.
 import { expect, test } from "bun:test";
+import { slotRanges } from "../../../../src/base/slot-bitmap.ts";
 import { Profiles } from "../../../../src/cluster/bus/compact/profiles.ts";
 import { CompactReader } from "../../../../src/cluster/bus/compact/reader.ts";
 import { FrameDecoder, UNKNOWN_PEER_FRAME_LIMIT } from "../../../../src/cluster/bus/frames.ts";
 import { formatNodesConf, parseNodesConf, type SavedNode } from "../../../../src/cluster/nodes-conf.ts";
-import { slotRanges } from "../../../../src/cluster/bus/slot-bitmap.ts";
+import { feed } from "../../../support/bus/frames.ts";
 import { mutate, mutateCompact, recordedPackets } from "../../../support/bus/mutate-bus.ts";
 import { pickSeed, Random } from "../../../support/random.ts";
-import { OneNode } from "../one-node.ts";
-import { feed } from "../../../support/bus/frames.ts";
 import { repetitions } from "../../../support/repetitions.ts";
+import { OneNode } from "../one-node.ts";
 
 const RUNS = repetitions(4, 20);
 const PACKETS = 300;

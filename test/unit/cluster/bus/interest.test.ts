@@ -2,6 +2,8 @@
 // a channel if the node may have a subscriber for that channel. The summary must have no false negatives and
 // few false positives.
 import { describe, expect, test } from "bun:test";
+import { bytesOf } from "../../../../src/base/byte-text.ts";
+import { Glob } from "../../../../src/base/glob.ts";
 import {
   covers,
   type Interest,
@@ -10,8 +12,6 @@ import {
   patternKey,
   withSubscription,
 } from "../../../../src/cluster/bus/interest.ts";
-import { Glob } from "../../../../src/resp/glob.ts";
-import { bytesOf } from "../../../../src/resp/byte-text.ts";
 
 const channel = (name: string, isSharded = false): number => channelKey(bytesOf(name), isSharded);
 const inAll = (count: number): Interest =>

@@ -13,7 +13,7 @@ import {
   removeShared,
   removeSlot,
   slotRanges,
-} from "../../../../src/cluster/bus/slot-bitmap.ts";
+} from "../../../../src/base/slot-bitmap.ts";
 
 const slot = fc.nat(16_383);
 /** Generates a few slot ranges as [start, length], like the slot sets of real clusters. */

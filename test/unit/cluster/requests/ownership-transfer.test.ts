@@ -2,16 +2,16 @@
 // the source and the target. The source freezes the slots (stops serving them) while the transfer is in
 // progress.
 import { expect, test } from "bun:test";
-import { hasSlot } from "../../../../src/cluster/bus/slot-bitmap.ts";
+import { hasSlot } from "../../../../src/base/slot-bitmap.ts";
+import { formatNodesConf } from "../../../../src/cluster/nodes-conf.ts";
 import {
   checkCanImport,
   transferStatusOf,
   outcomeOf,
 } from "../../../../src/cluster/requests/ownership-transfer.ts";
-import { formatNodesConf } from "../../../../src/cluster/nodes-conf.ts";
 import type { Answer } from "../../../../src/cluster/requests/request.ts";
-import { ScriptedNode, pong } from "../scripted-node.ts";
 import { A, AS_REPLICA, B, C, OneNode, THREE_MASTERS } from "../one-node.ts";
+import { ScriptedNode, pong } from "../scripted-node.ts";
 
 const SLOTS = [0, 1, 5];
 /** Long enough for a restarted master to finish its startup delay. */

@@ -1,10 +1,10 @@
 // Tests epoch reservations: before the target of an atomic slot migration takes the slots, a majority of
 // masters must vote for the target's new epoch.
 import { describe, expect, test } from "bun:test";
-import { bitmapOf } from "../../../../src/cluster/bus/slot-bitmap.ts";
-import { byteText } from "../../../../src/resp/byte-text.ts";
-import { ScriptedNode } from "../scripted-node.ts";
+import { byteText } from "../../../../src/base/byte-text.ts";
+import { bitmapOf } from "../../../../src/base/slot-bitmap.ts";
 import { A, B, C, D, THREE_MASTERS } from "../one-node.ts";
+import { ScriptedNode } from "../scripted-node.ts";
 
 const SLOTS = [6000, 6001];
 const WAITING = { error: "ERR The masters have not voted yet" };

@@ -1,9 +1,9 @@
 // Tests the bookkeeping that decides whether the target can replay a command.
 import { expect, test } from "bun:test";
+import { bytesOf } from "../../../../src/base/byte-text.ts";
 import { DivergedKeys } from "../../../../src/copy/follow/psync/diverged-keys.ts";
 import { ExpiryFilter } from "../../../../src/copy/follow/psync/expiry-filter.ts";
 import { OffsetTimes } from "../../../../src/copy/follow/psync/offset-times.ts";
-import { bytesOf } from "../../../../src/resp/byte-text.ts";
 import { seeded } from "../../../support/random.ts";
 
 const NOW_MS = 1_800_000_000_000;

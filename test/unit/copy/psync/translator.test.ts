@@ -1,13 +1,13 @@
 // Tests the parsing of a replication stream, and the translation of its commands into changes.
 import { describe, expect, test } from "bun:test";
+import { byteText, bytesOf } from "../../../../src/base/byte-text.ts";
+import { joinBytes } from "../../../../src/base/copies.ts";
 import type { CopiedShard } from "../../../../src/copy/deployment.ts";
 import type { Change, Replay } from "../../../../src/copy/follow/psync/changes.ts";
 import { StreamParser } from "../../../../src/copy/follow/psync/stream-parser.ts";
 import { commandText, Translator } from "../../../../src/copy/follow/psync/translator.ts";
 import { keySlot } from "../../../../src/copy/key-slots.ts";
 import { Selection, type SelectionOptions } from "../../../../src/copy/selection.ts";
-import { byteText, bytesOf } from "../../../../src/resp/byte-text.ts";
-import { joinBytes } from "../../../../src/resp/copies.ts";
 import { encodeRequest } from "../../../../src/resp/encode.ts";
 
 const SINGLE: CopiedShard = {

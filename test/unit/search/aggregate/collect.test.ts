@@ -1,8 +1,8 @@
 // Tests the reducer COLLECT on one node.
 import { beforeAll, expect, test } from "bun:test";
+import { WordReader } from "../../../../src/cluster/shard-queries/word-reader.ts";
 import { Pairs } from "../../../../src/search/aggregate/values.ts";
 import { TABLE } from "../../../../src/search/cluster/tables.ts";
-import { WordReader } from "../../../../src/search/cluster/words.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { Peer } from "../../../support/node.ts";
 import { searchNode } from "../../../support/search/bare-node.ts";

@@ -1,6 +1,7 @@
 // Sends random input to expressions, the aggregation commands, and the merger of the parts that peers send. The
 // outcome must be a result or a ReplyError.
 import { expect, test } from "bun:test";
+import { MALFORMED, WordReader } from "../../../../src/cluster/shard-queries/word-reader.ts";
 import { ReplyError } from "../../../../src/resp/errors.ts";
 import { FUNCTIONS } from "../../../../src/search/aggregate/expressions/functions.ts";
 import { MAX_CLAUSES } from "../../../../src/search/aggregate/limits.ts";
@@ -8,7 +9,6 @@ import { namedRow } from "../../../../src/search/aggregate/reply.ts";
 import { mergeParts, type Table } from "../../../../src/search/aggregate/run/execution.ts";
 import type { Cell, Value } from "../../../../src/search/aggregate/values.ts";
 import { CHUNK, TABLE } from "../../../../src/search/cluster/tables.ts";
-import { MALFORMED, WordReader } from "../../../../src/search/cluster/words.ts";
 import { parseDefinition } from "../../../../src/search/definition/parse.ts";
 import { parsePlan } from "../../../../src/server/search/aggregations.ts";
 import { fileScope } from "../../../support/cleanup.ts";

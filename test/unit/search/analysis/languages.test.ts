@@ -1,6 +1,6 @@
 // The stemmers of the languages.
 import { expect, test } from "bun:test";
-import { fromUnicode } from "../../../../src/resp/byte-text.ts";
+import { fromUnicode } from "../../../../src/base/byte-text.ts";
 import { findLanguage, type Language } from "../../../../src/search/analysis/languages.ts";
 import { stemTerm } from "../../../../src/search/analysis/terms.ts";
 import { fileScope } from "../../../support/cleanup.ts";

@@ -1,7 +1,7 @@
 // Words, stems, phonetic codes, frequencies and tags.
 import { expect, test } from "bun:test";
+import { fromUnicode, toUnicode } from "../../../../src/base/byte-text.ts";
 import { positionOf } from "../../../../src/engine/search/model.ts";
-import { fromUnicode, toUnicode } from "../../../../src/resp/byte-text.ts";
 import { DocumentQuotas } from "../../../../src/search/analysis/quotas.ts";
 import { tagsOf } from "../../../../src/search/analysis/tags.ts";
 import {

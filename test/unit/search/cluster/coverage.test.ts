@@ -1,14 +1,14 @@
 // The rounds of a query to two masters: which answers count, and which slots are requested again.
 import { expect, test } from "bun:test";
-import type { SlotBitmap } from "../../../../src/cluster/bus/message.ts";
 import {
   bitmapOf,
   differenceOf,
   fullBitmap,
   rangeText,
+  type SlotBitmap,
   slotRanges,
-} from "../../../../src/cluster/bus/slot-bitmap.ts";
-import { Coverage, type Outcome } from "../../../../src/search/cluster/coverage.ts";
+} from "../../../../src/base/slot-bitmap.ts";
+import { Coverage, type Outcome } from "../../../../src/cluster/shard-queries/coverage.ts";
 
 const slots = (...numbers: number[]): SlotBitmap => bitmapOf(numbers);
 const allBut = (...numbers: number[]): SlotBitmap => differenceOf(fullBitmap(), slots(...numbers));

@@ -1,7 +1,8 @@
 // Splits documents among shards, and compares the merged results with those of one node that has all documents.
 import { expect, test } from "bun:test";
+import { WordReader } from "../../../../src/cluster/shard-queries/word-reader.ts";
 import type { Order, Query, SortValue } from "../../../../src/engine/search/model.ts";
-import { RESULTS, WordReader } from "../../../../src/search/cluster/words.ts";
+import { RESULTS } from "../../../../src/search/cluster/words.ts";
 import { mergeResults, shardQuery } from "../../../../src/search/results/merge.ts";
 import type { Results, Row } from "../../../../src/search/results/model.ts";
 import { compareHits } from "../../../../src/search/results/order.ts";

@@ -1,8 +1,8 @@
 // The reply of FT.INFO, and the figures of several shards.
 import { expect, test } from "bun:test";
+import { byteText } from "../../../../src/base/byte-text.ts";
 import { ReplyArena } from "../../../../src/engine/arena.ts";
 import { Memory } from "../../../../src/engine/memory.ts";
-import { byteText } from "../../../../src/resp/byte-text.ts";
 import { Reply } from "../../../../src/resp/reply.ts";
 import { writeInfo } from "../../../../src/search/definition/info.ts";
 import { parseDefinition } from "../../../../src/search/definition/parse.ts";

@@ -1,8 +1,8 @@
 // Reading hashes as documents: values, failures, expiry, limits and the absence of side effects.
 import { describe, expect, test } from "bun:test";
 import * as abi from "../../../../assembly/abi.ts";
+import { fromUnicode } from "../../../../src/base/byte-text.ts";
 import type { Checks } from "../../../../src/engine/checked.ts";
-import { fromUnicode } from "../../../../src/resp/byte-text.ts";
 import { OUT_OF_MEMORY } from "../../../../src/resp/errors.ts";
 import { Documents } from "../../../support/search/documents.ts";
 

@@ -1,6 +1,6 @@
 // Tests HIGHLIGHT and SUMMARIZE with examples: their options, their errors and their limits.
 import { beforeEach, describe, expect, test } from "bun:test";
-import { fromUnicode } from "../../../../src/resp/byte-text.ts";
+import { fromUnicode } from "../../../../src/base/byte-text.ts";
 import { parseSearch } from "../../../../src/search/query/parse.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { lineClient } from "../../../support/line-client.ts";

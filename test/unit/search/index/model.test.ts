@@ -1,8 +1,8 @@
 // Compares the engine's search index with a scan, after random writes and defragmentation.
 import { expect, test } from "bun:test";
+import { WordReader } from "../../../../src/cluster/shard-queries/word-reader.ts";
 import type { Hit, IndexedDocument, Order, Query, Visibility } from "../../../../src/engine/search/model.ts";
 import { measuredFilter, STATISTICS, sumStatistics } from "../../../../src/search/cluster/statistics.ts";
-import { WordReader } from "../../../../src/search/cluster/words.ts";
 import { slotOf } from "../../../support/load/slots.ts";
 import { type Random, seeded } from "../../../support/random.ts";
 import { repetitions } from "../../../support/repetitions.ts";

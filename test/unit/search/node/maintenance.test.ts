@@ -1,7 +1,7 @@
 // Tests that an index follows every change to database 0, and that no query sees an incomplete index.
 import { beforeEach, expect, test } from "bun:test";
 import { EXPORTED_DATABASE, IMPORTING_DATABASE } from "../../../../assembly/abi.ts";
-import { bitmapOf, countSlots } from "../../../../src/cluster/bus/slot-bitmap.ts";
+import { bitmapOf, countSlots } from "../../../../src/base/slot-bitmap.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { lineClient } from "../../../support/line-client.ts";
 import { Peer } from "../../../support/node.ts";

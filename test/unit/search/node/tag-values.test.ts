@@ -1,6 +1,6 @@
 // Tests FT.TAGVALS on one node.
 import { beforeEach, expect, test } from "bun:test";
-import { bitmapOf } from "../../../../src/cluster/bus/slot-bitmap.ts";
+import { bitmapOf } from "../../../../src/base/slot-bitmap.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { lineClient } from "../../../support/line-client.ts";
 import { Peer } from "../../../support/node.ts";

@@ -1,8 +1,8 @@
 // Parsed queries on an index in the engine: seeded fuzzing of the parser, weights, and the largest queries.
 import { expect, test } from "bun:test";
+import { bytesOf } from "../../../../src/base/byte-text.ts";
 import { EngineIndex } from "../../../../src/engine/search/index.ts";
 import type { Hits, Query } from "../../../../src/engine/search/model.ts";
-import { bytesOf } from "../../../../src/resp/byte-text.ts";
 import { ReplyError } from "../../../../src/resp/errors.ts";
 import { MAX_NESTING, MAX_QUERY_BYTES, MAX_TERMS } from "../../../../src/search/query/limits.ts";
 import { parseSearch } from "../../../../src/search/query/parse.ts";

@@ -1,6 +1,6 @@
 // The query language of dialects 1 and 2, from a query string to the filter or the error.
 import { describe, expect, test } from "bun:test";
-import { fromUnicode } from "../../../../src/resp/byte-text.ts";
+import { fromUnicode } from "../../../../src/base/byte-text.ts";
 import { outcome } from "../../../support/search/parsed-queries.ts";
 
 /** A query, its outcome in dialect 1, and its outcome in dialect 2 if that differs. */

@@ -1,5 +1,7 @@
 // Tests the stored form of an index definition, and the conversion of RediSearch's data and commands to it.
 import { describe, expect, test } from "bun:test";
+import { byteText } from "../../../../src/base/byte-text.ts";
+import { splitWords } from "../../../../src/base/words.ts";
 import { SourceIndexes } from "../../../../src/copy/source/indexes.ts";
 import { ValueDecoder } from "../../../../src/copy/source/values.ts";
 import { RdbError } from "../../../../src/rdb/errors.ts";
@@ -12,8 +14,6 @@ import {
 } from "../../../../src/rdb/indexes/stored-index.ts";
 import { RdbReader } from "../../../../src/rdb/reader.ts";
 import type { RdbSink } from "../../../../src/rdb/sink.ts";
-import { byteText } from "../../../../src/resp/byte-text.ts";
-import { splitWords } from "../../../../src/resp/words.ts";
 import type { IndexDefinition } from "../../../../src/search/definition/model.ts";
 import { parseDefinition } from "../../../../src/search/definition/parse.ts";
 import { decodeEntry, encodeEntry, fromStored, toStored } from "../../../../src/search/stored.ts";

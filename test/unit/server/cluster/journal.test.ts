@@ -1,6 +1,6 @@
 // A journal refuses a ticket instead of replaying with a gap.
 import { expect, test } from "bun:test";
-import { bytesOf } from "../../../../src/resp/byte-text.ts";
+import { bytesOf } from "../../../../src/base/byte-text.ts";
 import { Journal, type Origin } from "../../../../src/server/cluster/bound/journal.ts";
 import type { Subscription } from "../../../../src/server/cluster/bound/ticket.ts";
 

@@ -1,6 +1,6 @@
 // Compares the rankings of HOTKEYS with exact counts.
 import { expect, test } from "bun:test";
-import { byteText, bytesOf } from "../../../../src/resp/byte-text.ts";
+import { byteText, bytesOf } from "../../../../src/base/byte-text.ts";
 import { KeyRankings, MAX_NAME_BYTES } from "../../../../src/server/execution/hot-keys/key-rankings.ts";
 import { LEADER_COUNT, TopKeys } from "../../../../src/server/execution/hot-keys/top-keys.ts";
 import { seeded } from "../../../support/random.ts";

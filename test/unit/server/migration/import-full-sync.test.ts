@@ -10,7 +10,7 @@ import {
   EXPIRED_ALIVE,
   STATE_KEEP_EXPIRED,
 } from "../../../../assembly/abi.ts";
-import { bitmapOf } from "../../../../src/cluster/bus/slot-bitmap.ts";
+import { bitmapOf } from "../../../../src/base/slot-bitmap.ts";
 import type { LogReader } from "../../../../src/log/shared-bytes.ts";
 import { codecOf, KeyspaceSink } from "../../../../src/rdb/keyspace-sink.ts";
 import { RdbReader } from "../../../../src/rdb/reader.ts";
@@ -19,8 +19,8 @@ import { RdbWriter } from "../../../../src/rdb/writer.ts";
 import type { ClientConnection } from "../../../../src/server/connections/client.ts";
 import type { ImportSnapshotLoader } from "../../../../src/server/migration/atomic/import-staging.ts";
 import type { Node } from "../../../../src/server/node.ts";
-import { rdbOf, streamTo, type Words } from "../../../support/migration/slot-import.ts";
 import { fileScope } from "../../../support/cleanup.ts";
+import { rdbOf, streamTo, type Words } from "../../../support/migration/slot-import.ts";
 import { bareNode, Peer } from "../../../support/node.ts";
 import { type Random, seeded } from "../../../support/random.ts";
 import { repetitions } from "../../../support/repetitions.ts";

@@ -3,15 +3,15 @@
 import { copyFileSync } from "node:fs";
 import { expect, test } from "bun:test";
 import { EXPORTED_DATABASE, SLOT_COUNT } from "../../../../assembly/abi.ts";
-import { addSlot, emptyBitmap } from "../../../../src/cluster/bus/slot-bitmap.ts";
+import { addSlot, emptyBitmap } from "../../../../src/base/slot-bitmap.ts";
 import { OUT_OF_MEMORY } from "../../../../src/resp/errors.ts";
 import { SlotLog } from "../../../../src/server/migration/atomic/slot-log.ts";
 import type { Node } from "../../../../src/server/node.ts";
-import { streamTo } from "../../../support/migration/slot-import.ts";
 import { fileScope } from "../../../support/cleanup.ts";
+import { streamTo } from "../../../support/migration/slot-import.ts";
 import { bareNode, loadDump, Peer } from "../../../support/node.ts";
-import { encodeRequest } from "../../../support/resp.ts";
 import { repetitions } from "../../../support/repetitions.ts";
+import { encodeRequest } from "../../../support/resp.ts";
 
 const scope = fileScope();
 const MANY = repetitions(5000, 20_000);

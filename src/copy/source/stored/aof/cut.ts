@@ -1,5 +1,5 @@
 // Chooses one AOF of each shard, and the position at which its replay stops.
-import { count } from "../../../../admin/text/numbers.ts";
+import { count } from "../../../../base/numbers.ts";
 import { OperatorError } from "../../../../client/errors.ts";
 import type { FlushRecord } from "./cluster-flushes.ts";
 import {

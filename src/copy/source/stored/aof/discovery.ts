@@ -1,5 +1,6 @@
 // Finds the AOFs at or below a path, and the cluster state of the nodes that wrote them.
 import { basename, dirname, join } from "node:path";
+import { byteText } from "../../../../base/byte-text.ts";
 import { OperatorError } from "../../../../client/errors.ts";
 import { type NodesConf, NodesConfError, parseNodesConf } from "../../../../cluster/nodes-conf.ts";
 import {
@@ -12,7 +13,6 @@ import {
   readText,
 } from "../../../../io/disk.ts";
 import { readJournal } from "../../../../io/journal.ts";
-import { byteText } from "../../../../resp/byte-text.ts";
 import { isBucketUrl } from "../../../bucket-url.ts";
 import { DRAFT_NAME, MANIFEST_NAME } from "../manifest.ts";
 

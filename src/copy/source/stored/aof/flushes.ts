@@ -1,8 +1,8 @@
 // Chooses the flush that `--before-flush` undoes: the one that is last on its own shards, and is known to be later than
 // the last flush of every other shard. If the AOFs do not show that, the operator must choose with `--flush-id`.
-import { count } from "../../../../admin/text/numbers.ts";
+import { count } from "../../../../base/numbers.ts";
+import { printableLine } from "../../../../base/printable.ts";
 import { OperatorError } from "../../../../client/errors.ts";
-import { printableLine } from "../../../../resp/printable.ts";
 import {
   type ClusterFlush,
   flushesOf,

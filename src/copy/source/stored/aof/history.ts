@@ -1,6 +1,7 @@
 // Scans an AOF for the places at which a replay can stop. Each place lies between two transactions or scripts.
 import { Buffer } from "node:buffer";
 import { DATABASE_COUNT } from "../../../../../assembly/abi.ts";
+import { byteText } from "../../../../base/byte-text.ts";
 import { RESET } from "../../../../bucket/layout.ts";
 import { OperatorError } from "../../../../client/errors.ts";
 import { crc32a } from "../../../../io/hash.ts";
@@ -9,7 +10,6 @@ import { endsWithCommand } from "../../../../log/aof-tail.ts";
 import { parseControlRecord } from "../../../../migration/control-records.ts";
 import { parseSplitRecord } from "../../../../migration/split-records.ts";
 import { hasRdbSignature } from "../../../../rdb/header.ts";
-import { byteText } from "../../../../resp/byte-text.ts";
 import { nameSink } from "../../../sinks.ts";
 import { RdbKeys } from "../../rdb-keys.ts";
 import type { ValueDecoder } from "../../values.ts";

@@ -1,9 +1,9 @@
 // Finds the slot migrations because of which the chosen AOFs lack keys.
+import { byteText } from "../../../../base/byte-text.ts";
 import { slotOf } from "../../../../client/slots.ts";
 import { UNFILLED } from "../../../../cluster/slot-table.ts";
 import { crc32a } from "../../../../io/hash.ts";
 import { AofError, AofScanner } from "../../../../log/aof-scanner.ts";
-import { byteText } from "../../../../resp/byte-text.ts";
 import { ReplyReader } from "../../../../resp/reply-reader.ts";
 import type { AofHistory } from "./history.ts";
 import { type AofCluster, myselfIn } from "./shards.ts";

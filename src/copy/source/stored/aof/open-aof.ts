@@ -1,6 +1,7 @@
 // A read-only view of one node's AOF. The files stay open and their sizes are fixed, so a running node may append
 // to them or rewrite them meanwhile.
 import { dirname, join } from "node:path";
+import { toUnicode } from "../../../../base/byte-text.ts";
 import { OperatorError } from "../../../../client/errors.ts";
 import type { NodesConf } from "../../../../cluster/nodes-conf.ts";
 import { sizeWithoutZeroTail } from "../../../../io/append-file/repair.ts";
@@ -9,7 +10,6 @@ import { untilSoon } from "../../../../io/clock.ts";
 import { changedAtMs, InputFile, readByteText } from "../../../../io/disk.ts";
 import { ManifestError, parseManifest, partsOf } from "../../../../log/aof-manifest.ts";
 import { SMALL_VALUE_BYTES } from "../../../../rdb/collected-value.ts";
-import { toUnicode } from "../../../../resp/byte-text.ts";
 import { MANIFEST_SUFFIX, readNodesConf } from "./discovery.ts";
 
 /** One file of an AOF, on disk or in a bucket (bucket-log.ts). */

@@ -2,15 +2,14 @@
 // is never started, so it opens no port, and no key expires.
 import { join } from "node:path";
 import { DATABASE_COUNT, SLOT_COUNT } from "../../../../../assembly/abi.ts";
+import { fromUnicode } from "../../../../base/byte-text.ts";
+import { addSlot, bitmapOf, emptyBitmap, type SlotBitmap } from "../../../../base/slot-bitmap.ts";
 import { OperatorError } from "../../../../client/errors.ts";
-import type { SlotBitmap } from "../../../../cluster/bus/message.ts";
-import { addSlot, bitmapOf, emptyBitmap } from "../../../../cluster/bus/slot-bitmap.ts";
 import { configure } from "../../../../config/start.ts";
 import { DiskError, readText } from "../../../../io/disk.ts";
 import { AofError } from "../../../../log/aof-scanner.ts";
 import { parseControlRecord } from "../../../../migration/control-records.ts";
 import type { StoredIndex } from "../../../../rdb/indexes/stored-index.ts";
-import { fromUnicode } from "../../../../resp/byte-text.ts";
 import { Node } from "../../../../server/node.ts";
 import { AofReplay } from "../../../../server/persistence/aof/aof-replay.ts";
 import { describeDataError, isDataError } from "../../../../server/persistence/load-errors.ts";

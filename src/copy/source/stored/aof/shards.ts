@@ -1,9 +1,9 @@
 // Groups AOFs by shard, from the nodes.conf of each node. The files may disagree, because a node may have been down
 // during a failover.
 import { SLOT_COUNT } from "../../../../../assembly/abi.ts";
+import { slotsIn } from "../../../../base/slot-bitmap.ts";
 import { OperatorError } from "../../../../client/errors.ts";
 import { FLAG_MYSELF, type NodeId } from "../../../../cluster/bus/message.ts";
-import { slotsIn } from "../../../../cluster/bus/slot-bitmap.ts";
 import type { NodesConf, SavedNode } from "../../../../cluster/nodes-conf.ts";
 import type { OpenAof } from "./open-aof.ts";
 

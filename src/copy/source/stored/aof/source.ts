@@ -1,14 +1,14 @@
 // Reads the AOFs of a server or of a cluster's shards as one source. Each cut is replayed once, into a temporary RDB
 // file that is removed when the process exits. The source yields each key once.
 import type { OperatorUi } from "../../../../admin/operator-ui.ts";
-import { addCount, count, sizeText, sum } from "../../../../admin/text/numbers.ts";
+import { addCount, count, sizeText, sum } from "../../../../base/numbers.ts";
+import { printableLine } from "../../../../base/printable.ts";
+import { intersectionOf, isEmptyBitmap, emptyBitmap } from "../../../../base/slot-bitmap.ts";
 import { OperatorError } from "../../../../client/errors.ts";
-import { intersectionOf, isEmptyBitmap, emptyBitmap } from "../../../../cluster/bus/slot-bitmap.ts";
 import { pinnedSlotOf } from "../../../../engine/pinned-slots.ts";
 import { makeTemporaryDirectory, realPath, sizeOf } from "../../../../io/disk.ts";
 import { Sha256 } from "../../../../io/hash.ts";
 import type { StoredIndex } from "../../../../rdb/indexes/stored-index.ts";
-import { printableLine } from "../../../../resp/printable.ts";
 import { type KeySink, qualifiedName, type SourceKey, type StoredSource } from "../../../model.ts";
 import { overrideSink } from "../../../sinks.ts";
 import { libraryNameIn } from "../../../target/libraries.ts";

@@ -1,5 +1,5 @@
 // Decides which shard supplies a key. The AOFs end at different moments, so a migrated slot can be in several of them.
-import { hasSlot, isEmptyBitmap } from "../../../../cluster/bus/slot-bitmap.ts";
+import { hasSlot, isEmptyBitmap } from "../../../../base/slot-bitmap.ts";
 import { databaseSlot, keySlot, type SlotLayout } from "../../../key-slots.ts";
 import type { SourceKey } from "../../../model.ts";
 import type { ReplayedShard } from "./replay.ts";

@@ -1,6 +1,6 @@
 // The credentials with which nodes ask each other, and the permissions with which a shard answers.
 import { expect } from "bun:test";
-import { emptyBitmap } from "../../../../../src/cluster/bus/slot-bitmap.ts";
+import { emptyBitmap } from "../../../../../src/base/slot-bitmap.ts";
 import { keysOf } from "../../../../support/search/bare-node.ts";
 import { scenario, startCluster } from "../../steps.ts";
 import {

@@ -1,6 +1,6 @@
 // The target of an atomic slot migration and its replica index the keys before the target owns them.
 import { expect } from "bun:test";
-import { fullBitmap } from "../../../../../src/cluster/bus/slot-bitmap.ts";
+import { fullBitmap } from "../../../../../src/base/slot-bitmap.ts";
 import { variants } from "../../../../support/repetitions.ts";
 import type { Plain } from "../../../../support/resp.ts";
 import type { Simulation } from "../../../io/simulation.ts";

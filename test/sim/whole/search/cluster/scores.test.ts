@@ -1,8 +1,8 @@
 // A cluster gives exactly the scores and the order of a single server.
 import { expect, spyOn } from "bun:test";
+import { MALFORMED } from "../../../../../src/cluster/shard-queries/word-reader.ts";
 import { SCORERS } from "../../../../../src/engine/search/model.ts";
 import { STATISTICS } from "../../../../../src/search/cluster/statistics.ts";
-import { MALFORMED } from "../../../../../src/search/cluster/words.ts";
 import { PeerRequests, writeResponse } from "../../../../../src/server/search/cluster/peer-requests.ts";
 import { Indexes } from "../../../../../src/server/search/indexes.ts";
 import type { Argument, Plain } from "../../../../support/resp.ts";
