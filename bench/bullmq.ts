@@ -4,7 +4,7 @@ import { Queue, Worker } from "bullmq";
 import { Redis } from "ioredis";
 import type { Scope } from "../test/support/cleanup.ts";
 import { startProxy } from "../test/support/proxy/proxy.ts";
-import { ownAllSlots, startRedis, startSlotmesh } from "../test/support/servers.ts";
+import { ownAllSlots, startRedis7, startSlotmesh } from "../test/support/servers.ts";
 import { processorMs, withScope } from "./load.ts";
 import { type Findings, inTurns, median, type Options, pairedRatio, selectRows } from "./report.ts";
 
@@ -31,7 +31,7 @@ const COLUMNS = [
 type JobCost = Readonly<Record<(typeof COLUMNS)[number], number>>;
 
 async function startDeployments(scope: Scope): Promise<readonly Deployment[]> {
-  const redis = await startRedis(scope);
+  const redis = await startRedis7(scope);
   const node = await startSlotmesh(scope, { "cluster-enabled": "yes", "cluster-pinned-databases": "yes" });
   await ownAllSlots(node);
   const proxy = await startProxy(scope, { cluster: [node.address] });

@@ -7,7 +7,7 @@ import type { Scope } from "../test/support/cleanup.ts";
 import { Opener } from "../test/support/embed/opener.ts";
 import { commandOf, type Runtime, RUNTIMES } from "../test/support/install/runtimes.ts";
 import { run as runProcess } from "../test/support/process.ts";
-import { ROOT, startRedis } from "../test/support/servers.ts";
+import { ROOT, startRedis7 } from "../test/support/servers.ts";
 import { tempDir } from "../test/support/temp.ts";
 import { withScope } from "./load.ts";
 import { type Findings, inTurns, median, type Options, selectRows, type Table } from "./report.ts";
@@ -59,7 +59,7 @@ async function measure(scope: Scope, runtime: Runtime, options: Options): Promis
       Array.from({ length: BATCH_KEYS }, (_, i) => client.set(`key:${first + i}`, "x".repeat(64))),
     );
 
-  const peer = connect(scope, `redis://127.0.0.1:${(await startRedis(scope)).port}`);
+  const peer = connect(scope, `redis://127.0.0.1:${(await startRedis7(scope)).port}`);
   await peer.set("key:0", "x".repeat(64));
   await owner.evaluate(BUSY_HALF_THE_TIME);
   await measureP99Ms(client, options); // compiles the path of GET

@@ -1,7 +1,7 @@
 // Benchmark: what `slotmesh/intercept` costs a test under Node, when it is used and when it is not. It needs dist/.
 import { execFileSync } from "node:child_process";
 import type { Scope } from "../test/support/cleanup.ts";
-import { ROOT, startRedis } from "../test/support/servers.ts";
+import { ROOT, startRedis7 } from "../test/support/servers.ts";
 import { withScope } from "./load.ts";
 import { median, type Options, pairedRatio, type Table, times } from "./report.ts";
 
@@ -37,7 +37,7 @@ async function compareRequests(
   rounds: number,
   figures: Record<string, number>,
 ): Promise<Table> {
-  const { port } = await startRedis(scope);
+  const { port } = await startRedis7(scope);
   const setups = Object.entries({
     "redis-server on loopback": `const redis = new (require("ioredis"))(${port}, "127.0.0.1");`,
     "slotmesh/intercept": `require("slotmesh/intercept"); const redis = new (require("ioredis"))();`,

@@ -9,7 +9,7 @@ import { parseInfo } from "../test/support/info.ts";
 import { type PeerName, startPeer } from "../test/support/peers.ts";
 import { freePort } from "../test/support/ports.ts";
 import { spawn } from "../test/support/process.ts";
-import { ownAllSlots, type Server, startSlotmesh, startRedis } from "../test/support/servers.ts";
+import { ownAllSlots, type Server, startSlotmesh, startRedis7 } from "../test/support/servers.ts";
 import { feed, numbered } from "./feed.ts";
 import { libc } from "./libc.ts";
 
@@ -40,7 +40,7 @@ async function targetOf(name: string, server: Server): Promise<Target> {
 }
 
 export const redisTarget = async (scope: Scope): Promise<Target> =>
-  targetOf("redis-server", await startRedis(scope, CLUSTER_MODE));
+  targetOf("redis-server", await startRedis7(scope, CLUSTER_MODE));
 
 export const peerTarget = async (scope: Scope, peer: PeerName): Promise<Target> =>
   targetOf(peer, await startPeer(scope, peer, CLUSTER_MODE));

@@ -4,12 +4,12 @@ import type { Scope } from "../test/support/cleanup.ts";
 import { type NodeLine, untilAgreed, untilOk } from "../test/support/cluster.ts";
 import { tagsFor } from "../test/support/load/slots.ts";
 import { freePorts } from "../test/support/ports.ts";
-import { redisCli, type Server, startSlotmesh, startRedis } from "../test/support/servers.ts";
+import { redisCli, type Server, startSlotmesh, startRedis7 } from "../test/support/servers.ts";
 import { feed } from "./feed.ts";
 
 export type Start = typeof startSlotmesh;
 export const KINDS: readonly (readonly [name: string, start: Start])[] = [
-  ["redis-server", startRedis],
+  ["redis-server", startRedis7],
   ["slotmesh", startSlotmesh],
 ];
 

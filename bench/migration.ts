@@ -8,7 +8,7 @@ import { SLOT_COUNT } from "../assembly/abi.ts";
 import { MAX_KEYS_PER_BATCH } from "../src/admin/reshard/slot-moves.ts";
 import { splitIntoBatches } from "../src/admin/reshard/slot-plan.ts";
 import { migrateSlots, ownsSlot } from "../test/support/migration/atomic-migration.ts";
-import { startSlotmesh, startRedis } from "../test/support/servers.ts";
+import { startSlotmesh, startRedis7 } from "../test/support/servers.ts";
 import type { Masters } from "./masters.ts";
 import {
   HASH,
@@ -22,7 +22,7 @@ import {
 import { type Findings, mergeFindings, type Options } from "./report.ts";
 
 const ATOMIC: Mover = { name: "slotmesh, MIGRATESLOTS", start: startSlotmesh, move: migrateAtomically };
-const MOVERS = [keyByKey("redis-server, redis-cli", startRedis), ATOMIC];
+const MOVERS = [keyByKey("redis-server, redis-cli", startRedis7), ATOMIC];
 
 /**
  * Migrates atomically, one source master at a time and in batches of slots, like `slotmesh rebalance`.

@@ -5,7 +5,7 @@ import type { Client } from "../test/support/client.ts";
 import { startNutcracker } from "../test/support/proxy/nutcracker.ts";
 import { serverLines, startProxy } from "../test/support/proxy/proxy.ts";
 import { MASTER, startReplicated, watch } from "../test/support/replication/sentinels.ts";
-import { ownAllSlots, type Server, startRedis, startSlotmesh } from "../test/support/servers.ts";
+import { ownAllSlots, type Server, startRedis7, startSlotmesh } from "../test/support/servers.ts";
 import { measureJobs } from "./bullmq.ts";
 import { RANDOM } from "./generator/tracks.ts";
 import { setAndGet } from "./groups/rows.ts";
@@ -27,7 +27,7 @@ const SHARDED_ROWS: readonly Row[] = [
 const PINNED_ROWS = Array.from(SINGLE_KEY_ROWS, (row) => ({ ...row, name: `${row.name}, pinned` }));
 
 async function startShards(scope: Scope, isPinned: boolean): Promise<readonly Server[]> {
-  if (!isPinned) return Promise.all([0, 1, 2].map(() => startRedis(scope)));
+  if (!isPinned) return Promise.all([0, 1, 2].map(() => startRedis7(scope)));
   const node = await startSlotmesh(scope, { "cluster-enabled": "yes", "cluster-pinned-databases": "yes" });
   await ownAllSlots(node);
   return [node];

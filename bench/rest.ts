@@ -8,7 +8,7 @@ import type { Scope } from "../test/support/cleanup.ts";
 import { commandOf, type Runtime, slotmesh } from "../test/support/install/runtimes.ts";
 import { freePort } from "../test/support/ports.ts";
 import { spawn } from "../test/support/process.ts";
-import { startRedis } from "../test/support/servers.ts";
+import { startRedis7 } from "../test/support/servers.ts";
 import { tempDir } from "../test/support/temp.ts";
 import { processorMs, type Target, VALUE_BYTES, withScope } from "./load.ts";
 import { type Findings, inTurns, median, type Options, pairedRatio, times } from "./report.ts";
@@ -114,7 +114,7 @@ async function startRest(scope: Scope, runtime: Runtime, address: string): Promi
 export function run({ isQuick, rounds }: Options): Promise<Findings> {
   return withScope(async (scope) => {
     const requests = REQUESTS / (isQuick ? 10 : 1);
-    const server = await startRedis(scope);
+    const server = await startRedis7(scope);
     await (await server.connect()).ok("SET", "key", VALUE);
     const figures: Record<string, number> = {};
     const rows: string[][] = [];

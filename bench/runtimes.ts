@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import type { Scope } from "../test/support/cleanup.ts";
 import { manyClusters } from "../test/support/embed/many-clusters.ts";
 import { RUNTIMES } from "../test/support/install/runtimes.ts";
-import { ROOT, startSlotmesh, startRedis } from "../test/support/servers.ts";
+import { ROOT, startSlotmesh, startRedis7 } from "../test/support/servers.ts";
 import { compareRuntimes } from "./peers/runtimes.ts";
 import { withScope } from "./load.ts";
 import { type Findings, median, type Options, type Table } from "./report.ts";
@@ -23,7 +23,7 @@ export async function run(options: Options): Promise<Findings> {
 async function ready({ rounds }: Options, figures: Record<string, number>): Promise<Table> {
   execFileSync(process.execPath, ["run", "build:exe"], { cwd: ROOT, stdio: "ignore" });
   const starts = new Map<string, (scope: Scope) => Promise<unknown>>([
-    ["redis-server", (scope) => startRedis(scope)],
+    ["redis-server", (scope) => startRedis7(scope)],
     ...([...RUNTIMES, "executable"] as const).map(
       (runtime) => [runtime, (scope: Scope) => startSlotmesh(scope, {}, { runtime })] as const,
     ),

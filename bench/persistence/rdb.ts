@@ -9,7 +9,7 @@ import { freePort } from "../../test/support/ports.ts";
 import { type Child, spawn } from "../../test/support/process.ts";
 import { Random } from "../../test/support/random.ts";
 import type { Argument } from "../../test/support/resp.ts";
-import { type Flags, MAIN, type Server, startSlotmesh, startRedis } from "../../test/support/servers.ts";
+import { type Flags, MAIN, type Server, startSlotmesh, startRedis7 } from "../../test/support/servers.ts";
 import { feed } from "../feed.ts";
 import { infoField, withScope } from "../load.ts";
 import { everything, write } from "../pauses.ts";
@@ -34,7 +34,7 @@ interface Subject {
 }
 
 const SUBJECTS: readonly Subject[] = [
-  { name: "redis-server", command: ["redis-server"], start: startRedis },
+  { name: "redis-server", command: ["redis-server"], start: startRedis7 },
   { name: "slotmesh", command: [process.execPath, MAIN, "server"], start: startSlotmesh },
 ];
 

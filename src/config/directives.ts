@@ -264,7 +264,7 @@ const keyspace = {
   "zset-max-listpack-entries": count(128, 0, LONG_MAX, alias("zset-max-ziplist-entries")),
   "zset-max-listpack-value": row(memory(), "64", alias("zset-max-ziplist-value")),
   /** slotmesh only. */
-  "compat-version": row(choice("7.0", "8"), "7.0"),
+  "compat-version": row(choice("7.0", "8"), "8"),
   /** Payloads are always fully validated. */
   "sanitize-dump-payload": row(choice("no", "yes", "clients"), "no"),
 };

@@ -8,7 +8,7 @@ import { fileScope } from "../support/cleanup.ts";
 import { Client } from "../support/client.ts";
 import { clusterInfo, nodesOf, untilAgreed, untilReplicating } from "../support/cluster.ts";
 import { freePorts } from "../support/ports.ts";
-import { startRedis } from "../support/servers.ts";
+import { startRedis7 } from "../support/servers.ts";
 import {
   apply,
   type Command,
@@ -33,7 +33,7 @@ const scope = fileScope();
 let redis: Client;
 
 beforeAll(async () => {
-  redis = await (await startRedis(scope)).connect();
+  redis = await (await startRedis7(scope)).connect();
 });
 
 /** Resets the redis-server, runs the commands on it, and returns its client. */

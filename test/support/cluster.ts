@@ -8,7 +8,7 @@ import { Client, type ConnectOptions } from "./client.ts";
 import { DEFAULT_WAIT_MS, eventually } from "./eventually.ts";
 import { parseInfo } from "./info.ts";
 import { freePorts } from "./ports.ts";
-import { redisCli, type Server, startSubject, startRedis, type Flags } from "./servers.ts";
+import { redisCli, type Server, startSubject, startRedis7, type Flags } from "./servers.ts";
 
 /** One line of CLUSTER NODES. */
 export interface NodeLine {
@@ -168,7 +168,7 @@ export async function startNodes(scope: Scope, kinds: Kinds, flags: Flags = {}):
   const ports = await freePorts((kinds.ours ?? 0) + (kinds.redis ?? 0));
   return Promise.all(
     ports.map((port, i) =>
-      (i < (kinds.ours ?? 0) ? startSubject : startRedis)(scope, flags, { port, config }),
+      (i < (kinds.ours ?? 0) ? startSubject : startRedis7)(scope, flags, { port, config }),
     ),
   );
 }

@@ -7,6 +7,7 @@ import { Client, type ConnectOptions } from "./client.ts";
 import { eventually } from "./eventually.ts";
 import { freePort, untilFree } from "./ports.ts";
 import { type Child, run, spawn } from "./process.ts";
+import { PEERS_DIRECTORY } from "./install/runtime-versions.ts";
 import { type Runtime, slotmesh, TESTED_RUNTIME } from "./install/runtimes.ts";
 import { tempDir } from "./temp.ts";
 import type { TestCertificate } from "./tls.ts";
@@ -102,8 +103,14 @@ export const REDIS_FLAGS: Flags = {
   "repl-diskless-sync-delay": 0,
 };
 
-/** Starts a redis-server on a free port, in a temporary directory. */
+/** Starts Redis 8.8, the reference, on a free port and in a temporary directory. */
 export function startRedis(scope: Scope, flags: Flags = {}, options: StartOptions = {}): Promise<Server> {
+  const program = join(PEERS_DIRECTORY, "redis/bin/redis-server");
+  return start(scope, "redis-server", [program], { ...REDIS_FLAGS, ...flags }, options);
+}
+
+/** Like `startRedis`, but starts Redis 7.0, which is a peer for files, replication and the cluster bus. */
+export function startRedis7(scope: Scope, flags: Flags = {}, options: StartOptions = {}): Promise<Server> {
   return start(scope, "redis-server", ["redis-server"], { ...REDIS_FLAGS, ...flags }, options);
 }
 

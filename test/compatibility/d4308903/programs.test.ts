@@ -9,7 +9,7 @@ import { eventually } from "../../support/eventually.ts";
 import { linkedProject, VITEST } from "../../support/install/linked-project.ts";
 import { freePort } from "../../support/ports.ts";
 import { run } from "../../support/process.ts";
-import { startRedis } from "../../support/servers.ts";
+import { startRedis7 } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 import { TestCa } from "../../support/tls.ts";
 import { apply } from "../dataset.ts";
@@ -104,7 +104,7 @@ test("create, rebalance --placement and --allow-eviction keep their flags", asyn
 test("import, backup, restore and verify keep their flags and their JSON", async () => {
   const dir = tempDir(scope);
   const [redis, target] = await Promise.all([
-    startRedis(scope, { "repl-diskless-sync-delay": 0 }),
+    startRedis7(scope, { "repl-diskless-sync-delay": 0 }),
     startNode(scope, ["server"]),
   ]);
   const writer = await redis.connect();

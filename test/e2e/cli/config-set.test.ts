@@ -11,7 +11,7 @@ import { hasPeer, PEERS, startPeer } from "../../support/peers.ts";
 import { freePortRun } from "../../support/ports.ts";
 import { type Child, run, spawn } from "../../support/process.ts";
 import { variants } from "../../support/repetitions.ts";
-import { ownAllSlots, type Server, startRedis, startSlotmesh } from "../../support/servers.ts";
+import { ownAllSlots, type Server, startRedis7, startSlotmesh } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 
 const scope = fileScope();
@@ -38,7 +38,7 @@ describe("in a cluster", () => {
     const config = ["cluster-enabled yes", "cluster-node-timeout 60000"];
     [master, replica] = await Promise.all([
       startSlotmesh(scope, {}, { config }),
-      startRedis(scope, {}, { config }),
+      startRedis7(scope, {}, { config }),
     ]);
     clients = await Promise.all([master.connect(), replica.connect()]);
     await ownAllSlots(master);
@@ -128,7 +128,7 @@ describe("in a cluster", () => {
 
 test("a change that locks the operator out is undone, and a password from an ACL rule returns", async () => {
   const config = ["user default on >hunter1 ~* &* +@all"];
-  const server = await startRedis(scope, {}, { config, username: "default", password: "hunter1" });
+  const server = await startRedis7(scope, {}, { config, username: "default", password: "hunter1" });
   const client = await server.connect();
   const before = await client.ask("ACL", "LIST");
   expect(await valueOf(client, "requirepass")).toBe("");

@@ -10,7 +10,7 @@ import { run } from "../../support/process.ts";
 import { startProxy } from "../../support/proxy/proxy.ts";
 import { variants } from "../../support/repetitions.ts";
 import { startSentinel } from "../../support/replication/sentinels.ts";
-import { type Flags, MAIN, type Server, startRedis, startSlotmesh } from "../../support/servers.ts";
+import { type Flags, MAIN, type Server, startRedis7, startSlotmesh } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 import { TestCa, validDays } from "../../support/tls.ts";
 
@@ -95,7 +95,7 @@ test("a safe slotmesh cluster has no finding, until a zone has a whole shard or 
 });
 
 const PRODUCTS = {
-  "Redis 7.0": (flags: Flags, options: object) => startRedis(scope, flags, options),
+  "Redis 7.0": (flags: Flags, options: object) => startRedis7(scope, flags, options),
   redis: (flags: Flags, options: object) => startPeer(scope, "redis", flags, options),
   valkey: (flags: Flags, options: object) => startPeer(scope, "valkey", flags, options),
 };
@@ -130,7 +130,7 @@ for (const product of variants(["Redis 7.0", "redis", "valkey"] as const, 0, 2))
   );
 
 test("open and uncovered slots are found, and a narrow user learns what was not checked", async () => {
-  const servers = await Promise.all([1, 2].map(() => startRedis(scope, CLUSTER, { password })));
+  const servers = await Promise.all([1, 2].map(() => startRedis7(scope, CLUSTER, { password })));
   const [{ port }] = servers as [Server];
   const [first, second] = (await form(servers, 2)) as [Client, Client];
   await first.ok("CLUSTER", "SETSLOT", 1, "MIGRATING", await second.text("CLUSTER", "MYID"));
@@ -152,7 +152,7 @@ test("open and uncovered slots are found, and a narrow user learns what was not 
 });
 
 test("the dashboard surveys again after a change, and does not repeat denied requests", async () => {
-  const servers = await Promise.all([1, 2].map(() => startRedis(scope, CLUSTER, { password })));
+  const servers = await Promise.all([1, 2].map(() => startRedis7(scope, CLUSTER, { password })));
   const clients = await form(servers, 1);
   for (const client of clients)
     await client.ok(
@@ -180,7 +180,7 @@ test("the dashboard surveys again after a change, and does not repeat denied req
 });
 
 test("a standalone server is checked alone, and an unusable address is an error", async () => {
-  const server = await startRedis(scope, {}, { password });
+  const server = await startRedis7(scope, {}, { password });
   const client = await server.connect();
   expect(await doctor(server.port)).toEqual([
     "serious no-replica",
@@ -201,7 +201,7 @@ test("a standalone server is checked alone, and an unusable address is an error"
 });
 
 test("a sentinel and a proxy are refused", async () => {
-  const { address } = await startRedis(scope, {}, { password });
+  const { address } = await startRedis7(scope, {}, { password });
   const targets = {
     sentinel: await startSentinel(scope, "redis", [], { password }),
     proxy: await startProxy(scope, { servers: [`${address}:1`], redis_auth: password }),

@@ -7,7 +7,7 @@ import { untilAgreed, untilReplicating } from "../../support/cluster.ts";
 import { eventually } from "../../support/eventually.ts";
 import { hasPeer, startPeer } from "../../support/peers.ts";
 import { type ExitResult, run, spawn } from "../../support/process.ts";
-import { MAIN, ownAllSlots, type Server, startRedis, startSlotmesh } from "../../support/servers.ts";
+import { MAIN, ownAllSlots, type Server, startRedis7, startSlotmesh } from "../../support/servers.ts";
 
 const scope = fileScope();
 const START = ["HOTKEYS", "START", "METRICS", "2", "CPU", "NET"];
@@ -121,7 +121,7 @@ test("does not stop a tracking that has replaced its own", async () => {
 });
 
 test("names a missing HOTKEYS command and invalid flags", async () => {
-  const server = await startRedis(scope);
+  const server = await startRedis7(scope);
   expect(await hotkeys(server, "--duration", "600")).toMatchObject(failure("has no HOTKEYS command"));
   expect(await hotkeys(server, "--duration", "0")).toMatchObject(failure("--duration must be an integer"));
   expect(await hotkeys(server, "--count", "65")).toMatchObject(failure("from 1 to 64, not 65"));

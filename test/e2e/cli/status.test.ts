@@ -9,7 +9,7 @@ import { untilReplicating } from "../../support/cluster.ts";
 import { eventually } from "../../support/eventually.ts";
 import { type Child, type ExitResult, run, spawn } from "../../support/process.ts";
 import { variants } from "../../support/repetitions.ts";
-import { MAIN, startSlotmesh, startRedis } from "../../support/servers.ts";
+import { MAIN, startSlotmesh, startRedis7 } from "../../support/servers.ts";
 
 const scope = fileScope();
 const password = "open sesame";
@@ -27,7 +27,7 @@ const untilNodeIsOk = (client: Client): Promise<boolean> =>
 test.each(
   variants(
     [
-      ["redis-server", startRedis],
+      ["redis-server", startRedis7],
       ["slotmesh", startSlotmesh],
     ] as const,
     1,
@@ -98,7 +98,7 @@ test("the slots of a dead master are reported as unreachable before the cluster 
 
 test("the lag of a replica and the memory limits are shown", async () => {
   const flags = { "cluster-enabled": "yes", save: "", "repl-diskless-sync-delay": 0, maxmemory: "64mb" };
-  const servers = await Promise.all([startRedis(scope, flags), startRedis(scope, flags)]);
+  const servers = await Promise.all([startRedis7(scope, flags), startRedis7(scope, flags)]);
   const [master, replica] = await Promise.all([servers[0].connect(), servers[1].connect()]);
   await master.ok("CLUSTER", "ADDSLOTSRANGE", 0, 16_383);
   await replica.ok("CLUSTER", "MEET", "127.0.0.1", servers[0].port);
@@ -115,7 +115,7 @@ test("the lag of a replica and the memory limits are shown", async () => {
 });
 
 test.each([
-  ["redis-server", startRedis],
+  ["redis-server", startRedis7],
   ["slotmesh", startSlotmesh],
 ] as const)("a failed save of %s fails the status only if it stops writes", async (_, start) => {
   const flags = { "cluster-enabled": "yes", requirepass: password, save: "3600 1" };
@@ -146,7 +146,7 @@ test("a single node is reported as serving every slot", async () => {
 });
 
 test("a wrong password and an unreachable node exit with 1", async () => {
-  const redis = await startRedis(scope, { "cluster-enabled": "yes", requirepass: password }, { password });
+  const redis = await startRedis7(scope, { "cluster-enabled": "yes", requirepass: password }, { password });
   expect(await status(redis.port, "--pass", "wrong")).toMatchObject({
     code: 1,
     stdout: "",

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { fileScope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
 import { eventually } from "../../support/eventually.ts";
-import { ownAllSlots, type Server, startSlotmesh, startRedis } from "../../support/servers.ts";
+import { ownAllSlots, type Server, startSlotmesh, startRedis7 } from "../../support/servers.ts";
 
 const scope = fileScope();
 
@@ -33,7 +33,7 @@ test("clearing the announced address restores the real one, with a redis-server 
   await ownAllSlots(server);
   const client = await server.connect();
   const id = await client.text("CLUSTER", "MYID");
-  const peer = await (await startRedis(scope, { "cluster-enabled": "yes" })).connect();
+  const peer = await (await startRedis7(scope, { "cluster-enabled": "yes" })).connect();
   await meet(server, peer);
   const untilBothReport = (
     ip: string,

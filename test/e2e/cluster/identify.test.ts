@@ -17,7 +17,7 @@ import {
   ownAllSlots,
   type Server,
   type StartOptions,
-  startRedis,
+  startRedis7,
   startSlotmesh,
 } from "../../support/servers.ts";
 
@@ -70,7 +70,7 @@ const SERVERS: readonly (readonly [string, string, boolean, Start])[] = [
     "Redis 7.0",
     "Redis",
     Bun.which("redis-server") !== null,
-    (flags, options) => startRedis(scope, flags, options),
+    (flags, options) => startRedis7(scope, flags, options),
   ],
   ["Redis 8.8", "Redis", hasPeer("redis"), (flags, options) => startPeer(scope, "redis", flags, options)],
   ["Valkey 9.1", "Valkey", hasPeer("valkey"), (flags, options) => startPeer(scope, "valkey", flags, options)],

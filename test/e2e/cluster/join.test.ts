@@ -6,7 +6,7 @@ import { join } from "../../../src/local-cluster/join.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { nodesOf } from "../../support/cluster.ts";
 import { eventually } from "../../support/eventually.ts";
-import { redisCli, startRedis, type Server } from "../../support/servers.ts";
+import { redisCli, startRedis7, type Server } from "../../support/servers.ts";
 
 const scope = fileScope();
 const TIMEOUT_MS = 30_000;
@@ -23,7 +23,7 @@ async function startNodes(count: number): Promise<Server[]> {
     "repl-diskless-sync-delay": 0,
     "repl-ping-replica-period": 1, // frequent PINGs raise the replication offset: CLUSTER SLOTS omits a replica whose offset is 0
   };
-  return await Promise.all(Array.from({ length: count }, () => startRedis(scope, flags)));
+  return await Promise.all(Array.from({ length: count }, () => startRedis7(scope, flags)));
 }
 
 async function connect(servers: readonly Server[]): Promise<CommandLink[]> {

@@ -17,7 +17,7 @@ import { eventually } from "../../support/eventually.ts";
 import { variants } from "../../support/repetitions.ts";
 import { plain } from "../../support/resp.ts";
 import { SOCKET_RUNTIMES } from "../../support/install/runtimes.ts";
-import { redisCli, type Server, startSlotmesh, startRedis } from "../../support/servers.ts";
+import { redisCli, type Server, startSlotmesh, startRedis7 } from "../../support/servers.ts";
 
 const scope = fileScope();
 
@@ -162,8 +162,8 @@ describe("a cluster of slotmesh and redis-server nodes", () => {
 });
 
 const PAIRS = [
-  ["a slotmesh replica of a redis-server master", startRedis, startSlotmesh],
-  ["a redis-server replica of a slotmesh master", startSlotmesh, startRedis],
+  ["a slotmesh replica of a redis-server master", startRedis7, startSlotmesh],
+  ["a redis-server replica of a slotmesh master", startSlotmesh, startRedis7],
   ["a slotmesh replica of a slotmesh master", startSlotmesh, startSlotmesh],
 ] as const;
 

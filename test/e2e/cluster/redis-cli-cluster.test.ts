@@ -11,7 +11,7 @@ import type { Answer } from "../../support/clusters/cluster-cli.ts";
 import { fill, type ClusterContents } from "../../support/clusters/cluster-data.ts";
 import { PROMPT_REPLICATION, untilOk } from "../../support/cluster.ts";
 import { longTest } from "../../support/repetitions.ts";
-import { startRedis } from "../../support/servers.ts";
+import { startRedis7 } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 import { type Twin, Twins } from "../../support/clusters/twins.ts";
 
@@ -247,7 +247,7 @@ describe("a cluster of three masters and two spare nodes", () => {
   test("import copies and moves keys from a standalone Redis or slotmesh server", async () => {
     await twins.both(async (twin) => {
       await twin.start("own", { "cluster-enabled": "no" });
-      await twin.startRedis("redis", {});
+      await twin.startRedis7("redis", {});
       await twin.start("single", { "cluster-enabled": "no" });
       await fillStandalone(twin, "own", "imported");
       await fillStandalone(twin, "redis", "moved");
@@ -334,7 +334,7 @@ describe("a cluster of three masters and two spare nodes", () => {
       const { subject } = twins;
       const file = readdirSync(subject.dir).find((entry) => entry.includes(`-${subject.server(name).port}-`));
       copyFileSync(join(subject.dir, file ?? ""), join(dir, "dump.rdb"));
-      const loaded = await startRedis(scope, {}, { dir });
+      const loaded = await startRedis7(scope, {}, { dir });
       const digests = [loaded, subject.server(name)].map(async (server) => {
         return (await server.connect()).text("DEBUG", "DIGEST");
       });

@@ -12,7 +12,7 @@ import {
 import { eventually } from "../../support/eventually.ts";
 import { slotmesh, TESTED_RUNTIME } from "../../support/install/runtimes.ts";
 import { run } from "../../support/process.ts";
-import { type Server, startRedis, startSlotmesh } from "../../support/servers.ts";
+import { type Server, startRedis7, startSlotmesh } from "../../support/servers.ts";
 
 const scope = fileScope();
 /** In slot 3300, which the first master owns. */
@@ -70,7 +70,7 @@ test("an empty node among Redis nodes takes no write, and joins by the remedy in
 test("a replica does not sync with an empty Redis server at its master's address", async () => {
   const [replica, ...masters] = await startNodes(scope, { ours: 4 });
   await loseFirstMaster(masters, replica!);
-  await startRedis(scope, {}, { port: masters[0]!.port });
+  await startRedis7(scope, {}, { port: masters[0]!.port });
   await untilPromoted(replica!);
   expect(await (await replica!.connect()).ask("GET", KEY)).toBe("old");
 });

@@ -6,7 +6,7 @@ import { nodesOf } from "../../support/cluster.ts";
 import { eventually } from "../../support/eventually.ts";
 import { run } from "../../support/process.ts";
 import { startInProcessProxy } from "../../support/proxy/proxy.ts";
-import { MAIN, type Server, startRedis, startSlotmesh } from "../../support/servers.ts";
+import { MAIN, type Server, startRedis7, startSlotmesh } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 
 setDefaultTimeout(120_000);
@@ -44,7 +44,7 @@ test("replicas, the proxy and the tools see all databases", async () => {
   const client = await eventually(() => connectTo(proxy, 2)); // the proxy's probe times out if the node stalls
   await client.ok("SET", "a", "1");
 
-  const replica = await connectTo(await startRedis(scope, { replicaof: `127.0.0.1 ${solo.port}` }), 2);
+  const replica = await connectTo(await startRedis7(scope, { replicaof: `127.0.0.1 ${solo.port}` }), 2);
   await eventually(async () => (await replica.ask("GET", "a")) === "1");
   await client.ok("SET", "a", "2");
   await eventually(async () => (await replica.ask("GET", "a")) === "2");

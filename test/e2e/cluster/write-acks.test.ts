@@ -5,7 +5,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } fr
 import { fileScope, Scope } from "../../support/cleanup.ts";
 import { info, untilAgreed, untilOk, untilReplicating } from "../../support/cluster.ts";
 import { eventually } from "../../support/eventually.ts";
-import { type Server, startSlotmesh, startRedis } from "../../support/servers.ts";
+import { type Server, startSlotmesh, startRedis7 } from "../../support/servers.ts";
 
 const NO_REPLICAS = "-NOREPLICAS Not enough good replicas to write.";
 
@@ -153,7 +153,7 @@ describe("a master that restarts before its failure is detected is replaced by i
   }
 
   test("even if a redis-server replica does not answer the master's query", async () => {
-    const foreign = await startRedis(scope, {
+    const foreign = await startRedis7(scope, {
       "cluster-enabled": "yes",
       "cluster-replica-no-failover": "yes",
     });

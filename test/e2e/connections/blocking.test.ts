@@ -6,7 +6,7 @@ import { eventually } from "../../support/eventually.ts";
 import { seeded, type Random } from "../../support/random.ts";
 import { repetitions } from "../../support/repetitions.ts";
 import { attachReplica, untilCaughtUp } from "../../support/replication/replication.ts";
-import { type Server, startSlotmesh, startRedis } from "../../support/servers.ts";
+import { type Server, startSlotmesh, startRedis7 } from "../../support/servers.ts";
 
 const scope = fileScope();
 const STANDALONE = { "cluster-enabled": "no" };
@@ -28,13 +28,13 @@ test("a thousand clients block on one list, and each is served once", async () =
 
 describe("pops by blocked clients are propagated to replicas", () => {
   test("redis-server replicates slotmesh", async () => {
-    const [master, replica] = await Promise.all([startSlotmesh(scope, STANDALONE), startRedis(scope)]);
+    const [master, replica] = await Promise.all([startSlotmesh(scope, STANDALONE), startRedis7(scope)]);
     await seeded((random) => replicate(master, replica, random));
   }, 120_000);
 
   test("slotmesh replicates redis-server", async () => {
     const [master, replica] = await Promise.all([
-      startRedis(scope, { "repl-diskless-sync-delay": 0 }),
+      startRedis7(scope, { "repl-diskless-sync-delay": 0 }),
       startSlotmesh(scope, STANDALONE),
     ]);
     await seeded((random) => replicate(master, replica, random));

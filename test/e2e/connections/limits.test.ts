@@ -12,7 +12,7 @@ import {
   type Flags,
   type Server,
   type StartOptions,
-  startRedis,
+  startRedis7,
   startSubject,
 } from "../../support/servers.ts";
 
@@ -176,7 +176,7 @@ describe.each(variants(SOCKET_RUNTIMES, 0))("limits under %s", (runtime) => {
   });
 
   test("a replica does not apply client size limits to its master", async () => {
-    const master = await startRedis(scope, { "repl-diskless-sync-delay": 0 });
+    const master = await startRedis7(scope, { "repl-diskless-sync-delay": 0 });
     const limits = { "proto-max-bulk-len": "1mb", "client-query-buffer-limit": "1mb" };
     const config = ["cluster-enabled no", `replicaof 127.0.0.1 ${master.port}`];
     const replica = await start(limits, { config });

@@ -7,11 +7,11 @@ import { readSlowLog } from "../../../src/dashboard/keys/slow-log.ts";
 import { fileScope, type Scope } from "../../support/cleanup.ts";
 import { info, untilOk } from "../../support/cluster.ts";
 import { hasPeer, PEERS, type PeerName, startPeer } from "../../support/peers.ts";
-import { startRedis, startSlotmesh } from "../../support/servers.ts";
+import { startRedis7, startSlotmesh } from "../../support/servers.ts";
 
 const KINDS = [
   { kind: "slotmesh", start: startSlotmesh, isInstalled: true },
-  { kind: "redis 7.0", start: startRedis, isInstalled: true },
+  { kind: "redis 7.0", start: startRedis7, isInstalled: true },
   ...PEERS.map((kind) => ({ kind, start: peerStarter(kind), isInstalled: hasPeer(kind) })),
 ];
 const SECRET = "hunter2";
@@ -19,11 +19,11 @@ const HUGE = "x".repeat(2_000_000);
 /** The slot of the hash tag `b`, on the first master. */
 const SLOT = 3300;
 
-function peerStarter(peer: PeerName): typeof startRedis {
+function peerStarter(peer: PeerName): typeof startRedis7 {
   return (scope, flags) => startPeer(scope, peer, flags);
 }
 
-async function startMaster(scope: Scope, startServer: typeof startRedis, name: string, start: number) {
+async function startMaster(scope: Scope, startServer: typeof startRedis7, name: string, start: number) {
   const server = await startServer(scope, { "cluster-enabled": "yes", "slowlog-log-slower-than": 0 });
   const client = await server.connect();
   const end = start + 8191;

@@ -6,7 +6,7 @@ import { eventually } from "../../support/eventually.ts";
 import { hasPeer, startPeer } from "../../support/peers.ts";
 import { freePortRun } from "../../support/ports.ts";
 import { replaceMaster, startReplicated, watch } from "../../support/replication/sentinels.ts";
-import { ownAllSlots, startRedis, startSlotmesh } from "../../support/servers.ts";
+import { ownAllSlots, startRedis7, startSlotmesh } from "../../support/servers.ts";
 
 const scope = fileScope();
 const SLOT_OF_KEY = 12_539;
@@ -17,7 +17,7 @@ const openPage = async (...args: (string | number)[]) =>
 
 const SERVERS = [
   ["slotmesh", true, () => startSlotmesh(scope, flags)],
-  ["Redis 7", true, () => startRedis(scope, flags)],
+  ["Redis 7", true, () => startRedis7(scope, flags)],
   ["Redis 8", hasPeer("redis"), () => startPeer(scope, "redis", flags)],
   ["Valkey 9", hasPeer("valkey"), () => startPeer(scope, "valkey", flags)],
 ] as const;

@@ -9,7 +9,7 @@ import { DashboardClient, spawnDashboard } from "../../support/dashboard-client.
 import { eventually } from "../../support/eventually.ts";
 import { hasPeer, PEERS, startPeer } from "../../support/peers.ts";
 import { longTest, variants } from "../../support/repetitions.ts";
-import { type Flags, type Server, startRedis, startSlotmesh } from "../../support/servers.ts";
+import { type Flags, type Server, startRedis7, startSlotmesh } from "../../support/servers.ts";
 
 const scope = new Scope();
 afterEach(() => scope.close());
@@ -17,7 +17,7 @@ afterEach(() => scope.close());
 type Start = (flags: Flags) => Promise<Server>;
 
 const SERVERS: readonly (readonly [string, Start])[] = [
-  ["Redis 7", (flags) => startRedis(scope, flags)],
+  ["Redis 7", (flags) => startRedis7(scope, flags)],
   ["slotmesh", (flags) => startSlotmesh(scope, { ...flags, "cluster-enabled": "no" })],
   ...PEERS.filter(hasPeer).map((peer): [string, Start] => [peer, (flags) => startPeer(scope, peer, flags)]),
 ];
@@ -146,7 +146,7 @@ test("the calls that concern slots work on a solo node", async () => {
 test("the internal user stays on its server, and returns after a reset", async () => {
   const server = await startServer({ users: { default: "off" } });
   scope.defer(() => server.stop());
-  const replica = await startRedis(scope);
+  const replica = await startRedis7(scope);
   const page = await DashboardClient.open(scope, await server.dashboard());
   await page.untilOk(1);
   const seeded = await server.snapshot();

@@ -4,7 +4,7 @@ import { fileScope } from "../../support/cleanup.ts";
 import { must } from "../../support/client.ts";
 import { clusterInfo, nodesOf } from "../../support/cluster.ts";
 import { run } from "../../support/process.ts";
-import { MAIN, type Server, startRedis, startSlotmesh } from "../../support/servers.ts";
+import { MAIN, type Server, startRedis7, startSlotmesh } from "../../support/servers.ts";
 
 const scope = fileScope();
 const FLAGS = { "cluster-enabled": "yes", "repl-diskless-sync-delay": 0 };
@@ -43,7 +43,7 @@ test("each zone gets one master, whose replica is in another zone, and a second 
 });
 
 test("redis-server nodes form a cluster too, with a warning for a single host", async () => {
-  const servers = await Promise.all([startRedis(scope, FLAGS), startRedis(scope, FLAGS)]);
+  const servers = await Promise.all([startRedis7(scope, FLAGS), startRedis7(scope, FLAGS)]);
   const { code, output } = await create(servers, "--yes");
   expect(output).toContain("Warning: 127.0.0.1 has several nodes of one shard.");
   expect(code).toBe(0);

@@ -6,7 +6,7 @@ import { fileScope } from "../../support/cleanup.ts";
 import { eventually } from "../../support/eventually.ts";
 import { Queues } from "../../support/libraries/queues.ts";
 import { repetitions } from "../../support/repetitions.ts";
-import { type Server, startSlotmesh, startRedis } from "../../support/servers.ts";
+import { type Server, startSlotmesh, startRedis7 } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 
 const scope = fileScope();
@@ -23,7 +23,7 @@ test("a queue is identical on a replica and after a restart from the AOF", async
   const flags = { "cluster-enabled": "no", appendonly: "yes" };
   const dir = tempDir(scope);
   const server = await startSlotmesh(scope, flags, { dir });
-  const replica = await startRedis(scope, { replicaof: `127.0.0.1 ${server.port}` });
+  const replica = await startRedis7(scope, { replicaof: `127.0.0.1 ${server.port}` });
   const queues = new Queues(scope, { ports: [server.port], isCluster: false });
   const queue = queues.open("orders");
   const options = (n: number) => ({ priority: n % 4, attempts: 1 + (n % 2), delay: n % 7 === 0 ? 20 : 0 });

@@ -6,7 +6,7 @@ import { type Master, MASTER_FLAGS, MixedMasters } from "../../support/clusters/
 import { eventually } from "../../support/eventually.ts";
 import { tagsFor } from "../../support/load/slots.ts";
 import { hasPeer, PEERS, startPeer } from "../../support/peers.ts";
-import { startRedis, startSlotmesh } from "../../support/servers.ts";
+import { startRedis7, startSlotmesh } from "../../support/servers.ts";
 
 const scope = fileScope();
 const FLAGS = { ...MASTER_FLAGS, "repl-diskless-sync-delay": 0 };
@@ -54,7 +54,7 @@ describe.skipIf(!PEERS.every(hasPeer))("an open slot", () => {
   test("the replicas of Redis and Valkey accept the records of a slotmesh master", async () => {
     const ours = [0, 1].map(() => startSlotmesh(scope, FLAGS));
     const peers = [0, 1].flatMap(() => [
-      startRedis(scope, FLAGS),
+      startRedis7(scope, FLAGS),
       startPeer(scope, "redis", FLAGS),
       startPeer(scope, "valkey", FLAGS),
     ]);

@@ -17,7 +17,7 @@ import {
   type Flags,
   type Server,
   type StartOptions,
-  startRedis,
+  startRedis7,
   startSlotmesh,
 } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
@@ -97,7 +97,7 @@ test.skipIf(!hasPeer("redis")).each([
 });
 
 test("Redis 7.0 loads the entries in a full sync, applies LMOVEM, and makes the master refuse IDMP", async () => {
-  const [server, other] = await Promise.all([start("slotmesh"), startRedis(scope, FLAGS)]);
+  const [server, other] = await Promise.all([start("slotmesh"), startRedis7(scope, FLAGS)]);
   const master = await server.connect();
   await produce(master, "first");
   const replica = await attachReplica(other, server);

@@ -15,7 +15,7 @@ import { hasPeer, PEERS, startPeer } from "../../support/peers.ts";
 import { type Random, seeded } from "../../support/random.ts";
 import { repetitions } from "../../support/repetitions.ts";
 import { attachReplica, untilCaughtUp } from "../../support/replication/replication.ts";
-import { type Server, startRedis, startSlotmesh } from "../../support/servers.ts";
+import { type Server, startRedis7, startSlotmesh } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 
 const scope = fileScope();
@@ -104,7 +104,7 @@ test.each([...MODES])("replicas of every version apply the writes of compat-vers
     startOurs(mode),
     startOurs(mode === "8" ? "7.0" : "8"),
     ...PEERS.filter(hasPeer).map((peer) => startPeer(scope, peer, FLAGS)),
-    startRedis(scope, FLAGS),
+    startRedis7(scope, FLAGS),
   ]);
   const master = await server.connect();
   await run(master, EMPTY_NODE);
@@ -159,7 +159,7 @@ for (const name of ["Redis 7.0", "Valkey"]) {
     async () => {
       const [server, older] = await Promise.all([
         startOurs("8"),
-        name === "Valkey" ? startPeer(scope, "valkey", FLAGS) : startRedis(scope, FLAGS),
+        name === "Valkey" ? startPeer(scope, "valkey", FLAGS) : startRedis7(scope, FLAGS),
       ]);
       const master = await server.connect();
       await run(

@@ -7,7 +7,7 @@ import { type Master, MASTER_FLAGS, MixedMasters } from "../../support/clusters/
 import { eventually } from "../../support/eventually.ts";
 import { tagsFor } from "../../support/load/slots.ts";
 import { hasPeer, PEERS, startPeer } from "../../support/peers.ts";
-import { startRedis, startSlotmesh } from "../../support/servers.ts";
+import { startRedis7, startSlotmesh } from "../../support/servers.ts";
 
 describe.skipIf(!PEERS.every(hasPeer))("Redis 8, Valkey and slotmesh", () => {
   const scope = fileScope();
@@ -23,7 +23,7 @@ describe.skipIf(!PEERS.every(hasPeer))("Redis 8, Valkey and slotmesh", () => {
       startPeer(scope, peer, flags, { password, env }),
     );
     const servers = [
-      startRedis(scope, MASTER_FLAGS, { password }),
+      startRedis7(scope, MASTER_FLAGS, { password }),
       ...peers,
       startSlotmesh(scope, { ...MASTER_FLAGS, "cluster-bus-port-protected-mode": "no" }, { password }),
     ];

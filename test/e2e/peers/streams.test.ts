@@ -12,7 +12,7 @@ import { type Random, seeded } from "../../support/random.ts";
 import { repetitions, variants } from "../../support/repetitions.ts";
 import { attachReplica, untilCaughtUp } from "../../support/replication/replication.ts";
 import type { Argument, Plain } from "../../support/resp.ts";
-import { type Server, startRedis, startSlotmesh } from "../../support/servers.ts";
+import { type Server, startRedis7, startSlotmesh } from "../../support/servers.ts";
 
 const scope = fileScope();
 afterEach(() => scope.close());
@@ -99,7 +99,7 @@ test.skipIf(!hasPeer("redis"))(
 );
 
 for (const [name, isMissing, startOlder] of [
-  ["Redis 7.0", false, () => startRedis(scope, FLAGS)],
+  ["Redis 7.0", false, () => startRedis7(scope, FLAGS)],
   ["Valkey", !hasPeer("valkey"), () => startPeer(scope, "valkey", FLAGS)],
 ] as const) {
   test.skipIf(isMissing)(
@@ -156,7 +156,7 @@ redis.call('XREADGROUP', 'GROUP', 'g', 'c', 'STREAMS', KEYS[1], '>')
 for i = 1, 6000 do if i % 3000 > 150 then redis.call('XACK', KEYS[1], 'g', i) end end`;
 
 const REPLICAS = [
-  ["Redis 7.0", false, () => startRedis(scope, FLAGS)],
+  ["Redis 7.0", false, () => startRedis7(scope, FLAGS)],
   ["Valkey", !hasPeer("valkey"), () => startPeer(scope, "valkey", FLAGS)],
   ["Redis 8.8", !hasPeer("redis"), () => startPeer(scope, "redis", FLAGS)],
 ] as const;

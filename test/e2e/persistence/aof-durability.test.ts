@@ -4,7 +4,7 @@ import { expect, test } from "bun:test";
 import { fileScope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
 import { attachReplica } from "../../support/replication/replication.ts";
-import { type Flags, type Server, startSlotmesh, startRedis } from "../../support/servers.ts";
+import { type Flags, type Server, startSlotmesh, startRedis7 } from "../../support/servers.ts";
 
 const scope = fileScope();
 const KEYS = 2000;
@@ -25,7 +25,7 @@ async function killAndRestart(server: Server, flags: Flags = ALWAYS): Promise<Cl
 }
 
 test("a replica of redis-server that is promoted right after a full sync keeps all keys", async () => {
-  const master = await startRedis(scope, STANDALONE);
+  const master = await startRedis7(scope, STANDALONE);
   await populated(master);
   const replica = await startSlotmesh(scope, { ...ALWAYS, ...STALLED_REWRITE });
   await (await replica.connect()).ok("SET", "old", "data");
@@ -46,6 +46,6 @@ test("a replica that is killed right after a full sync has every write that it a
   expect(Number(await writer.ask("WAIT", 1, 0))).toBe(1);
   await replica.stop("SIGKILL");
   // Restart as redis-server, which also shows that Redis can load these files.
-  const restarted = await (await startRedis(scope, ALWAYS, { dir: replica.dir })).connect();
+  const restarted = await (await startRedis7(scope, ALWAYS, { dir: replica.dir })).connect();
   expect(await restarted.text("DEBUG", "DIGEST")).toBe(await writer.text("DEBUG", "DIGEST"));
 });

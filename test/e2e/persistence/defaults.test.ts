@@ -5,7 +5,7 @@ import { mustRunCli } from "../../support/copy/cli.ts";
 import { WITHOUT_FLOCK } from "../../support/embed/opener.ts";
 import { eventually } from "../../support/eventually.ts";
 import { slotmesh } from "../../support/install/runtimes.ts";
-import { type Flags, type Server, start, startRedis, startSlotmesh } from "../../support/servers.ts";
+import { type Flags, type Server, start, startRedis7, startSlotmesh } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 
 const scope = fileScope();
@@ -28,7 +28,7 @@ test("restore --until goes back in the AOF, and redis-server loads it", async ()
   const target = await startSlotmesh(scope);
   await mustRunCli(["restore", server.dir, target.address, "--until", String(until), "--yes"]);
   expect(await get(target)).toBe("old");
-  expect(await get(await startRedis(scope, { appendonly: "yes" }, { dir: server.dir }))).toBe("new");
+  expect(await get(await startRedis7(scope, { appendonly: "yes" }, { dir: server.dir }))).toBe("new");
 });
 
 test.each<[string, (name: string) => Flags]>([

@@ -15,7 +15,7 @@ import {
   templateRecord,
   version15File,
 } from "../../support/rdb/template-forms.ts";
-import { startRedis, startSlotmesh } from "../../support/servers.ts";
+import { startRedis7, startSlotmesh } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 
 const scope = fileScope();
@@ -41,7 +41,7 @@ test("a server starts from a snapshot, and restore writes the file to Redis 7.0"
   const dir = tempDir(scope);
   const path = join(dir, "dump.rdb");
   writeFileSync(path, FILE);
-  const [server, redis] = await Promise.all([startSlotmesh(scope, SINGLE, { dir }), startRedis(scope)]);
+  const [server, redis] = await Promise.all([startSlotmesh(scope, SINGLE, { dir }), startRedis7(scope)]);
   expect((await mustRunCli(["restore", path, redis.address, "--yes"])).output).not.toContain("Warning");
   await mustRunCli(["verify", path, redis.address]);
   for (const client of await Promise.all([server.connect(), redis.connect()]))
@@ -64,7 +64,7 @@ test("a server starts from an AOF, and its Redis 7.0 replica gets a large RESTOR
     { dir },
   );
   const client = await server.connect();
-  const replica = await (await startRedis(scope)).connect();
+  const replica = await (await startRedis7(scope)).connect();
   await replica.must("REPLICAOF", "127.0.0.1", server.port);
   await eventually(async () => (await replica.ask("DBSIZE")) === 3);
   for (const key of ["k0", "k1", "k2"]) expect(await replica.must("HGETALL", key)).toEqual(HASH);

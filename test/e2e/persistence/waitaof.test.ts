@@ -3,7 +3,7 @@
 import { expect, test } from "bun:test";
 import { fileScope } from "../../support/cleanup.ts";
 import { attachReplica } from "../../support/replication/replication.ts";
-import { startSlotmesh, startRedis } from "../../support/servers.ts";
+import { startSlotmesh, startRedis7 } from "../../support/servers.ts";
 
 const scope = fileScope();
 const WITH_AOF = { "cluster-enabled": "no", appendonly: "yes", save: "" };
@@ -27,7 +27,7 @@ test("WAITAOF confirms that a write is on disk on the master and on its replica"
 
 test("redis-server 7.0 accepts slotmesh's acknowledgements as a master, and does not count for WAITAOF as a replica", async () => {
   const [theirs, ours] = await Promise.all([
-    startRedis(scope, { save: "", "repl-diskless-sync-delay": "0" }),
+    startRedis7(scope, { save: "", "repl-diskless-sync-delay": "0" }),
     startSlotmesh(scope, WITH_AOF),
   ]);
   await attachReplica(ours, theirs);

@@ -7,7 +7,7 @@ import { fileScope } from "../../support/cleanup.ts";
 import { parseInfo } from "../../support/info.ts";
 import { hasPeer, PEERS, startPeer } from "../../support/peers.ts";
 import { contents, untilCaughtUp, untilLinked } from "../../support/replication/replication.ts";
-import { type Server, startRedis, startSlotmesh } from "../../support/servers.ts";
+import { type Server, startRedis7, startSlotmesh } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 
 const scope = fileScope();
@@ -54,7 +54,7 @@ test("a replica and its master restart without a full sync, but a copied directo
 });
 
 test("a replica of redis-server resumes, unless redis-server has appended to its AOF", async () => {
-  const master = await startRedis(scope);
+  const master = await startRedis7(scope);
   const replica = await expectReplicaToResume(master);
   await replica.stop("SIGTERM");
   const { dir } = replica;
@@ -62,7 +62,7 @@ test("a replica of redis-server resumes, unless redis-server has appended to its
   expect(existsSync(`${aof}.position`)).toBe(true);
   expect(spawnSync("redis-check-aof", [`${aof}.manifest`]).status).toBe(0);
 
-  const redis = await startRedis(scope, FLAGS, { dir });
+  const redis = await startRedis7(scope, FLAGS, { dir });
   const client = await redis.connect();
   await client.ok("SELECT", 2);
   expect(await client.ask("INCRBY", "counter", 100)).toBe(104);

@@ -20,7 +20,7 @@ import { eventually } from "../../support/eventually.ts";
 import { longTest } from "../../support/repetitions.ts";
 import { attachReplica, replicationInfo, untilCaughtUp } from "../../support/replication/replication.ts";
 import { encodeRequest } from "../../support/resp.ts";
-import { ownAllSlots, startRedis, startSlotmesh } from "../../support/servers.ts";
+import { ownAllSlots, startRedis7, startSlotmesh } from "../../support/servers.ts";
 
 const scope = new Scope();
 afterEach(() => scope.close());
@@ -132,7 +132,7 @@ longTest("an atomic migration and MIGRATE move a large document that is being ch
 test("doctor names a standalone Redis replica only while the master has such keys", async () => {
   const [server, redis] = await Promise.all([
     startSlotmesh(scope, { ...STANDALONE, ...UNCHECKED }),
-    startRedis(scope),
+    startRedis7(scope),
   ]);
   const master = await server.connect();
   const replica = await attachReplica(redis, server);
@@ -151,8 +151,8 @@ test("doctor names a standalone Redis replica only while the master has such key
 test("a Redis cluster node gets neither a failover, also for placement, nor slots with such keys", async () => {
   const servers = await Promise.all([
     startSlotmesh(scope, { ...CLUSTER, ...UNCHECKED }),
-    startRedis(scope, CLUSTER),
-    startRedis(scope, CLUSTER),
+    startRedis7(scope, CLUSTER),
+    startRedis7(scope, CLUSTER),
   ]);
   const [server, redisReplica, redisMaster] = servers;
   const clients = await Promise.all(servers.map((each) => each.connect()));

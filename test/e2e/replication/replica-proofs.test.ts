@@ -6,7 +6,7 @@ import { eventually } from "../../support/eventually.ts";
 import { startFakeMaster } from "../../support/replication/fakemaster.ts";
 import { attachReplica, replicationInfo } from "../../support/replication/replication.ts";
 import { encodeRequest } from "../../support/resp.ts";
-import { type Flags, startRedis, startSlotmesh } from "../../support/servers.ts";
+import { type Flags, startRedis7, startSlotmesh } from "../../support/servers.ts";
 
 const scope = fileScope();
 const access = {
@@ -79,7 +79,7 @@ test("a proof is valid only on its own link and for the replica's address, and r
 });
 
 test("a Redis master receives no proof, and a change of the replica's users keeps the link", async () => {
-  const [master, replica] = await Promise.all([startRedis(scope, {}, access), start()]);
+  const [master, replica] = await Promise.all([startRedis7(scope, {}, access), start()]);
   const relay = await startRelay(master.port);
   const client = await attachReplica(replica, relay);
   await client.ok("ACL", "SETUSER", "monitor", "on", ">monitor-secret", "+info");

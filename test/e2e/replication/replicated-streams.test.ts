@@ -19,7 +19,7 @@ import { eventually } from "../../support/eventually.ts";
 import { Random, seeded } from "../../support/random.ts";
 import { repetitions, variants } from "../../support/repetitions.ts";
 import type { Reply } from "../../support/resp.ts";
-import { type Server, startSlotmesh, startRedis } from "../../support/servers.ts";
+import { type Server, startSlotmesh, startRedis7 } from "../../support/servers.ts";
 
 /**
  * Number of commands per phase, summed over all clients. The three phases are before, during and after the
@@ -56,7 +56,7 @@ for (const clients of variants([1, 16], 1)) {
   test(`redis-server replicates a slotmesh master with ${clients} concurrent writers`, async () => {
     const [ours, redis] = await Promise.all([
       startSlotmesh(scope, STANDALONE),
-      startRedis(scope, NO_SYNC_DELAY),
+      startRedis7(scope, NO_SYNC_DELAY),
     ]);
     await seeded((random) => checkReplication(ours, redis, random, clients));
   }, 120_000);
@@ -64,7 +64,7 @@ for (const clients of variants([1, 16], 1)) {
   test(`slotmesh replicates a redis-server master with ${clients} concurrent writers`, async () => {
     const [ours, redis] = await Promise.all([
       startSlotmesh(scope, STANDALONE),
-      startRedis(scope, NO_SYNC_DELAY),
+      startRedis7(scope, NO_SYNC_DELAY),
     ]);
     await seeded((random) => checkReplication(redis, ours, random, clients));
   }, 120_000);
@@ -73,7 +73,7 @@ for (const clients of variants([1, 16], 1)) {
 test("a slotmesh replica applies its master's writes even if strings exceed its own proto-max-bulk-len", async () => {
   const [ours, redis] = await Promise.all([
     startSlotmesh(scope, STANDALONE),
-    startRedis(scope, NO_SYNC_DELAY),
+    startRedis7(scope, NO_SYNC_DELAY),
   ]);
   const [master, replica] = [await redis.connect(), await ours.connect()];
   await replica.ok("CONFIG", "SET", "proto-max-bulk-len", "1mb");

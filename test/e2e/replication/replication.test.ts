@@ -16,7 +16,7 @@ import {
   untilLinked,
 } from "../../support/replication/replication.ts";
 import { SOCKET_RUNTIMES } from "../../support/install/runtimes.ts";
-import { type Flags, type Server, startSlotmesh, startRedis } from "../../support/servers.ts";
+import { type Flags, type Server, startSlotmesh, startRedis7 } from "../../support/servers.ts";
 
 const scope = fileScope();
 afterEach(() => scope.close());
@@ -30,7 +30,7 @@ const BATCH = repetitions(50, 500);
 
 function start(kind: Kind, flags: Flags = {}): Promise<Server> {
   // By default, redis-server waits five seconds for more replicas before it starts a full sync.
-  if (kind === "theirs") return startRedis(scope, { "repl-diskless-sync-delay": 0, ...flags });
+  if (kind === "theirs") return startRedis7(scope, { "repl-diskless-sync-delay": 0, ...flags });
   return startSlotmesh(scope, { ...STANDALONE, ...flags });
 }
 
@@ -234,7 +234,7 @@ test("min-replicas-to-write and WAIT count the connected replicas", async () => 
 }, 120_000);
 
 test("a replica authenticates to its master with masterauth", async () => {
-  const masterServer = await startRedis(scope, { "repl-diskless-sync-delay": 0 }, { password: "secret" });
+  const masterServer = await startRedis7(scope, { "repl-diskless-sync-delay": 0 }, { password: "secret" });
   const master = await masterServer.connect();
   await master.ok("SET", "a", "1");
   const replicaServer = await start("ours", { masterauth: "secret" });

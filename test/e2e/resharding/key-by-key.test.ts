@@ -9,7 +9,7 @@ import { eventually } from "../../support/eventually.ts";
 import { tagsFor } from "../../support/load/slots.ts";
 import { freePort } from "../../support/ports.ts";
 import { longTest } from "../../support/repetitions.ts";
-import { startRedis, startSlotmesh } from "../../support/servers.ts";
+import { startRedis7, startSlotmesh } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 import { TestCa } from "../../support/tls.ts";
 
@@ -23,9 +23,9 @@ describe("between slotmesh and redis-server", () => {
 
   beforeAll(async () => {
     cluster = await MixedMasters.start(scope, [
-      startRedis(scope, MASTER_FLAGS),
+      startRedis7(scope, MASTER_FLAGS),
       startSlotmesh(scope, MASTER_FLAGS),
-      startRedis(scope, MASTER_FLAGS),
+      startRedis7(scope, MASTER_FLAGS),
     ]);
     [ours, redis] = cluster.masters as [Master, Master];
     await cluster.addData(SLOTS);
@@ -130,7 +130,7 @@ longTest(
     const added = await startSlotmesh(scope, flags, options);
     const cluster = await MixedMasters.start(
       scope,
-      [startRedis(scope, flags, options), startRedis(scope, flags, options)],
+      [startRedis7(scope, flags, options), startRedis7(scope, flags, options)],
       access,
     );
     await cluster.addData(SLOTS);
@@ -151,9 +151,9 @@ longTest(
 
 test("a target with snapshots has saved the keys when the command ends", async () => {
   const cluster = await MixedMasters.start(scope, [
-    startRedis(scope, MASTER_FLAGS),
+    startRedis7(scope, MASTER_FLAGS),
     startSlotmesh(scope, MASTER_FLAGS),
-    startRedis(scope, { ...MASTER_FLAGS, save: "3600 1" }),
+    startRedis7(scope, { ...MASTER_FLAGS, save: "3600 1" }),
   ]);
   await cluster.addData(SLOTS);
   const redis = cluster.masters[1]!;
@@ -164,9 +164,9 @@ test("a target with snapshots has saved the keys when the command ends", async (
 
 test("a target with snapshots saves the keys that have moved before a failure", async () => {
   const cluster = await MixedMasters.start(scope, [
-    startRedis(scope, MASTER_FLAGS),
+    startRedis7(scope, MASTER_FLAGS),
     startSlotmesh(scope, MASTER_FLAGS),
-    startRedis(scope, { ...MASTER_FLAGS, save: "3600 1", "proto-max-bulk-len": "1mb" }),
+    startRedis7(scope, { ...MASTER_FLAGS, save: "3600 1", "proto-max-bulk-len": "1mb" }),
   ]);
   await cluster.addData(SLOTS);
   const [ours, redis] = cluster.masters as [Master, Master];

@@ -23,7 +23,7 @@ import { must } from "../../support/client.ts";
 import { RecordingUi } from "../../support/copy/operator-ui.ts";
 import { DashboardClient } from "../../support/dashboard-client.ts";
 import { eventually } from "../../support/eventually.ts";
-import { startRedis } from "../../support/servers.ts";
+import { startRedis7 } from "../../support/servers.ts";
 
 const DIRECTIVE = "cluster-pinned-databases";
 const CONFIG = { "cluster-node-timeout": 120_000, "repl-diskless-sync-delay": 0 };
@@ -166,7 +166,7 @@ test("add-node gives the directive to a new master and a new replica", async () 
 
 test("add-node refuses Redis, and a Redis member gets only the slots without a database's keys", async () => {
   const { owner, other } = await start();
-  const { port } = await startRedis(scope, { "cluster-enabled": "yes" });
+  const { port } = await startRedis7(scope, { "cluster-enabled": "yes" });
   expect(await run(owner, "add-node", port)).toStartWith("error: the cluster has pinned databases");
   const live = await connect(owner);
   for (const line of live.entry.initialView.nodes)

@@ -13,7 +13,7 @@ import {
 } from "../../support/clusters/placed-cluster.ts";
 import { eventually } from "../../support/eventually.ts";
 import { longTest } from "../../support/repetitions.ts";
-import { startRedis } from "../../support/servers.ts";
+import { startRedis7 } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 import { TestCa } from "../../support/tls.ts";
 
@@ -125,7 +125,7 @@ test("a dead host is drained with cluster-write-acks, over TLS by a user with fe
 
 test("a Redis cluster is repaired, and a node that dies meanwhile ends the repair", async () => {
   const cluster = await PlacedCluster.start(scope, "AB AC BC -A -B", {
-    start: startRedis,
+    start: startRedis7,
     flags: { "cluster-node-timeout": 10_000 }, // Redis announces a new role only in its heartbeats
   });
   const [source, target] = [cluster.at("A1"), cluster.at("A3")];

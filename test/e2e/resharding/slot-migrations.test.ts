@@ -18,7 +18,7 @@ import { eventually } from "../../support/eventually.ts";
 import { slotOf, tagsFor } from "../../support/load/slots.ts";
 import { freePorts } from "../../support/ports.ts";
 import { repetitions } from "../../support/repetitions.ts";
-import { redisCli, type Server, startSlotmesh, startRedis } from "../../support/servers.ts";
+import { redisCli, type Server, startSlotmesh, startRedis7 } from "../../support/servers.ts";
 import { migrateSlots, ownsSlot } from "../../support/migration/atomic-migration.ts";
 
 const scope = fileScope();
@@ -160,7 +160,7 @@ test("no migration connection remains in CLIENT LIST", async () => {
 
 test("atomic migration to or from a redis-server is refused, but redis-cli migrates slots key by key", async () => {
   const { source, atSource } = await endpoints();
-  const redis = await startRedis(scope, { "cluster-enabled": "yes" });
+  const redis = await startRedis7(scope, { "cluster-enabled": "yes" });
   await redisCli(["--cluster", "add-node", redis.address, `127.0.0.1:${source.port}`]);
   servers.set(redis.port, redis);
   const target = (await untilHealthy()).find(({ port }) => port === redis.port)!;
@@ -188,7 +188,7 @@ test("atomic migration to or from a redis-server is refused, but redis-cli migra
 test("slotmesh nodes migrate slots atomically although a majority needs redis-server masters, which vote only for replicas", async () => {
   const flags = { "cluster-enabled": "yes" };
   const ours = await Promise.all([startSlotmesh(scope, flags), startSlotmesh(scope, flags)]);
-  const theirs = await Promise.all([startRedis(scope, flags), startRedis(scope, flags)]);
+  const theirs = await Promise.all([startRedis7(scope, flags), startRedis7(scope, flags)]);
   const all = [...ours, ...theirs];
   await createWithCli(all, 0);
   const ports = all.map(({ port }) => port);

@@ -8,7 +8,7 @@ import { startInProcessProxy } from "../../support/proxy/proxy.ts";
 import { plain } from "../../support/resp.ts";
 import { loopback, startRest } from "../../support/rest-client.ts";
 import { keysOf } from "../../support/search/bare-node.ts";
-import { startRedis } from "../../support/servers.ts";
+import { startRedis7 } from "../../support/servers.ts";
 
 const scope = fileScope();
 const config = { "cluster-node-timeout": 60_000 };
@@ -82,7 +82,7 @@ test("the proxy searches a single shard, and refuses to search independent shard
 
 test("an error names a Redis master once it has a slot", async () => {
   await using cluster = await startCluster({ replicas: 0, config });
-  const redis = await startRedis(scope, { "cluster-enabled": "yes", ...config });
+  const redis = await startRedis7(scope, { "cluster-enabled": "yes", ...config });
   const id = String(await must(redis, "CLUSTER", "MYID"));
   const client = await Client.open(cluster.ports[0]!);
   scope.defer(() => client.close());

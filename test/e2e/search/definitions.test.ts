@@ -14,7 +14,7 @@ import {
   untilLinked,
 } from "../../support/replication/replication.ts";
 import { indexesRecord, rdbWith, type SavedIndex } from "../../support/search/redisearch-data.ts";
-import { startRedis, startSlotmesh } from "../../support/servers.ts";
+import { startRedis7, startSlotmesh } from "../../support/servers.ts";
 
 const scope = fileScope();
 const FLAGS = {
@@ -28,7 +28,7 @@ const [masterServer, replicaServer, chainedServer, redisServer] = await Promise.
   startSlotmesh(scope, FLAGS),
   startSlotmesh(scope, FLAGS),
   startSlotmesh(scope, FLAGS),
-  startRedis(scope),
+  startRedis7(scope),
 ]);
 const master = await masterServer.connect();
 

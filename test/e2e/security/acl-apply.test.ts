@@ -6,7 +6,7 @@ import { fileScope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
 import { run } from "../../support/process.ts";
 import { slotmesh, TESTED_RUNTIME } from "../../support/install/runtimes.ts";
-import { ownAllSlots, type Server, startRedis, startSlotmesh } from "../../support/servers.ts";
+import { ownAllSlots, type Server, startRedis7, startSlotmesh } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 
 const scope = fileScope();
@@ -50,7 +50,7 @@ beforeAll(async () => {
   writeFileSync(aclfile, `user ops ${ALL}\nuser peer ${ALL}\nuser old on nopass\n`);
   [master, replica] = await Promise.all([
     startSlotmesh(scope, { ...FLAGS, ...WITH_REDIS, aclfile }),
-    startRedis(scope, FLAGS, { config: ["acl-pubsub-default allchannels"] }),
+    startRedis7(scope, FLAGS, { config: ["acl-pubsub-default allchannels"] }),
   ]);
   await (await connect(master)).ok("ACL", "SETUSER", "default", "reset");
 });
@@ -148,7 +148,7 @@ test("add-node with only a password accepts a node without one, unless the node 
 });
 
 test("add-node refuses a node that lacks rules for databases", async () => {
-  const [first, added] = await Promise.all([startSlotmesh(scope), startRedis(scope, FLAGS)]);
+  const [first, added] = await Promise.all([startSlotmesh(scope), startRedis7(scope, FLAGS)]);
   await ownAllSlots(first);
   await (await first.connect()).ok("ACL", "SETUSER", "shop", "db=1");
   const args = ["add-node", added.address, first.address, "--yes"];

@@ -14,7 +14,7 @@ import {
   untilOk,
 } from "../../support/cluster.ts";
 import { eventually } from "../../support/eventually.ts";
-import { redisCli, startRedis } from "../../support/servers.ts";
+import { redisCli, startRedis7 } from "../../support/servers.ts";
 
 const scope = fileScope();
 const running: { stop(): Promise<void> }[] = [];
@@ -67,7 +67,7 @@ test("a node without the secret cannot join, whichever side sends MEET, and each
   const [first] = cluster.nodes;
   const plain = await serve();
   const other = await serve({ [SECRET]: "another" });
-  const redis = await startRedis(scope, { "cluster-enabled": "yes", "cluster-node-timeout": 2000 });
+  const redis = await startRedis7(scope, { "cluster-enabled": "yes", "cluster-node-timeout": 2000 });
   const member = first!.port;
   for (const { port } of [plain, other, redis]) {
     const before = await refusedLinkCount(member);

@@ -7,7 +7,7 @@ import { FakeTarget, HANG_UP } from "../../support/migration/fake-target.ts";
 import { run } from "../../support/process.ts";
 import { startProxy } from "../../support/proxy/proxy.ts";
 import { startSentinel } from "../../support/replication/sentinels.ts";
-import { MAIN, startRedis } from "../../support/servers.ts";
+import { MAIN, startRedis7 } from "../../support/servers.ts";
 
 const scope = fileScope();
 
@@ -73,7 +73,7 @@ test("status --json stays valid JSON without control characters", async () => {
 });
 
 test("Sentinels find each other under a non-ASCII master name, and report it as it was written", async () => {
-  const master = await startRedis(scope);
+  const master = await startRedis7(scope);
   const name = "café-€";
   const lines = [`sentinel monitor ${name} 127.0.0.1 ${master.port} 2`];
   const [sentinel] = await Promise.all([

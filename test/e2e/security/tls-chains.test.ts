@@ -11,7 +11,7 @@ import { openssl, opensslCertificate, P256 } from "../../support/system/openssl.
 import { freePort } from "../../support/ports.ts";
 import { RUNTIMES } from "../../support/install/runtimes.ts";
 import { variants } from "../../support/repetitions.ts";
-import { startRedis, startSlotmesh } from "../../support/servers.ts";
+import { startRedis7, startSlotmesh } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 import { TestCa, validDays } from "../../support/tls.ts";
 
@@ -199,7 +199,7 @@ test.each(SERVERS)("%s accepts only valid certificate paths", async (runtime) =>
     "cluster-enabled": "no",
   };
   const server = await (runtime === "redis"
-    ? startRedis(scope, flags)
+    ? startRedis7(scope, flags)
     : startSlotmesh(scope, flags, { runtime }));
   const client = await server.connect();
   await client.ok("SET", "key", "value");

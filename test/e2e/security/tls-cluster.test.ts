@@ -7,7 +7,7 @@ import { untilAgreed } from "../../support/cluster.ts";
 import { eventually } from "../../support/eventually.ts";
 import { freePorts } from "../../support/ports.ts";
 import { RUNTIMES } from "../../support/install/runtimes.ts";
-import { redisCli, type Server, startRedis, startSlotmesh } from "../../support/servers.ts";
+import { redisCli, type Server, startRedis7, startSlotmesh } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 import { TestCa } from "../../support/tls.ts";
 
@@ -29,8 +29,8 @@ test("redis-cli --tls creates, reshards and fails over a mixed TLS-only cluster 
   const options = { tls, config, username: "admin", password: "secret" };
   const servers = await Promise.all([
     ...RUNTIMES.map((runtime) => startSlotmesh(scope, FLAGS, { ...options, runtime })),
-    startRedis(scope, FLAGS, options),
-    startRedis(scope, FLAGS, options),
+    startRedis7(scope, FLAGS, options),
+    startRedis7(scope, FLAGS, options),
   ]);
   const [bun, deno, node, redis, redisReplica] = servers as [Server, Server, Server, Server, Server];
   const access = [...tls.cliArgs, "--user", "admin", "--pass", "secret", "--no-auth-warning"];
@@ -103,7 +103,7 @@ test("with both ports, each client is sent to the port of its own kind", async (
   const flags = { ...FLAGS, "tls-auth-clients": "no", "cluster-node-timeout": 4000 };
   const [own, other] = await Promise.all([
     startSlotmesh(scope, { ...flags, port: ownPlain }, { tls }),
-    startRedis(scope, { ...flags, port: otherPlain }, { tls }),
+    startRedis7(scope, { ...flags, port: otherPlain }, { tls }),
   ]);
   const [secure, theirs, plain] = await Promise.all([own.connect(), other.connect(), Client.open(ownPlain)]);
   scope.defer(() => plain.close());

@@ -8,7 +8,7 @@ import type { Client, ConnectOptions } from "../../support/client.ts";
 import { eventually } from "../../support/eventually.ts";
 import { freePort } from "../../support/ports.ts";
 import { RUNTIMES, slotmesh } from "../../support/install/runtimes.ts";
-import { type Server, start, startRedis, startSlotmesh } from "../../support/servers.ts";
+import { type Server, start, startRedis7, startSlotmesh } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 import { type TestCertificate, TestCa, validDays } from "../../support/tls.ts";
 
@@ -135,7 +135,7 @@ test("CONFIG SET turns a plain port into a TLS port, or changes nothing", async 
 });
 
 test("a replica logs why it does not trust its master", async () => {
-  const master = await startRedis(scope, {}, { tls: foreign });
+  const master = await startRedis7(scope, {}, { tls: foreign });
   const flags = { replicaof: `127.0.0.1 ${master.port}`, "tls-replication": "yes" };
   const replica = await startSlotmesh(scope, flags, { tls });
   await untilLogged(replica, "unknown CA");
@@ -159,7 +159,7 @@ test("a slotmesh sentinel and a Redis sentinel fail over TLS-only instances as n
     "user admin on >secret ~* &* +@all",
   ];
   const config = [...shared, "masteruser admin", "masterauth secret"];
-  const master = await startRedis(scope, {}, { ...access, config });
+  const master = await startRedis7(scope, {}, { ...access, config });
   await (await master.connect()).ok("SET", "key", "value");
   const replica = await startSlotmesh(
     scope,

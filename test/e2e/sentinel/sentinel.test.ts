@@ -10,7 +10,7 @@ import { eventually } from "../../support/eventually.ts";
 import { repetitions, variants } from "../../support/repetitions.ts";
 import { replicationInfo } from "../../support/replication/replication.ts";
 import { plain } from "../../support/resp.ts";
-import { type Server, startSlotmesh, startRedis } from "../../support/servers.ts";
+import { type Server, startSlotmesh, startRedis7 } from "../../support/servers.ts";
 import {
   fieldsOf,
   killMaster,
@@ -43,7 +43,7 @@ async function shortenPeriods(sentinels: readonly Server[]): Promise<void> {
 function restart(server: Server, implementation: Implementation): Promise<Server> {
   const { port, dir } = server;
   return implementation === "redis"
-    ? startRedis(scope, {}, { port, dir })
+    ? startRedis7(scope, {}, { port, dir })
     : startSlotmesh(scope, { "cluster-enabled": "no" }, { port, dir });
 }
 

@@ -4,7 +4,7 @@ import { type AddressInfo, createServer } from "node:net";
 import { fileScope, type Scope } from "../../support/cleanup.ts";
 import { eventually } from "../../support/eventually.ts";
 import { MASTER, masterPort, startSentinel, untilWatching } from "../../support/replication/sentinels.ts";
-import { startRedis, startSlotmesh } from "../../support/servers.ts";
+import { startRedis7, startSlotmesh } from "../../support/servers.ts";
 
 const scope = fileScope();
 
@@ -21,7 +21,7 @@ async function recorder(owner: Scope): Promise<{ readonly port: number; text: st
 }
 
 async function startMaster() {
-  const master = await startRedis(scope, {}, { password: "master-secret" });
+  const master = await startRedis7(scope, {}, { password: "master-secret" });
   await (
     await master.connect()
   ).ok("ACL", "SETUSER", "app", "on", ">app", "~*", "&*", "+@all", "-@dangerous");

@@ -18,7 +18,7 @@ import { Client } from "../../support/client.ts";
 import { freePort } from "../../support/ports.ts";
 import { type ExitResult, run, spawn } from "../../support/process.ts";
 import { variants } from "../../support/repetitions.ts";
-import { MAIN, type Server, startSlotmesh, startRedis } from "../../support/servers.ts";
+import { MAIN, type Server, startSlotmesh, startRedis7 } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 
 setDefaultTimeout(120_000);
@@ -53,7 +53,7 @@ async function loadedValue(dir: string, isOurs: boolean): Promise<unknown> {
   const flags = { save: "", "cluster-enabled": "no" };
   const server = isOurs
     ? await startSlotmesh(scope, flags, { dir })
-    : await startRedis(scope, { save: "" }, { dir });
+    : await startRedis7(scope, { save: "" }, { dir });
   const client = await server.connect();
   return client.ask("GET", "key");
 }
@@ -74,7 +74,7 @@ describe("a backup taken through a pipe", () => {
     "from %s with repl-diskless-sync %s loads in both slotmesh and redis-server",
     async (source, diskless) => {
       const flags = { "repl-diskless-sync": diskless, "repl-diskless-sync-delay": 0 };
-      const server = source === "ours" ? await startSlotmesh(scope, flags) : await startRedis(scope, flags);
+      const server = source === "ours" ? await startSlotmesh(scope, flags) : await startRedis7(scope, flags);
       const client = await server.connect();
       await client.ok("SET", "key", "value");
       const backup = await backupThroughPipe(server);

@@ -5,7 +5,7 @@ import { fileScope } from "../../support/cleanup.ts";
 import { type Killed, Reshards, type Victim } from "../../support/migration/kill-reshard.ts";
 import { seeded } from "../../support/random.ts";
 import { timedLoops } from "../../support/repetitions.ts";
-import { startSlotmesh, startRedis } from "../../support/servers.ts";
+import { startSlotmesh, startRedis7 } from "../../support/servers.ts";
 
 /** An early kill can precede every ASK redirection, so a short run continues until a client receives one. */
 const MAX_KILLS_WITHOUT_ASK = 20;
@@ -13,7 +13,7 @@ const rounds = timedLoops(4);
 
 describe.each([
   ["ours", startSlotmesh],
-  ["redis-server", startRedis],
+  ["redis-server", startRedis7],
 ] as const)("%s", (name, start) => {
   const scope = fileScope();
 

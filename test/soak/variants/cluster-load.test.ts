@@ -12,14 +12,14 @@ import { Router } from "../../support/load/router.ts";
 import { slotOf, tagsFor } from "../../support/load/slots.ts";
 import { LoadStats } from "../../support/load/stats.ts";
 import { LatencyHistogram } from "../../support/load/latency-histogram.ts";
-import { ownAllSlots, redisCli, type Server, startRedis } from "../../support/servers.ts";
+import { ownAllSlots, redisCli, type Server, startRedis7 } from "../../support/servers.ts";
 import { longTest } from "../../support/repetitions.ts";
 
 const scope = fileScope();
 const CLEAN = { errors: 0, lost: 0, stale: 0, wrong: 0, outages: 0 };
 
 test("slots and tags agree with redis-server", async () => {
-  const client = await (await startRedis(scope, { "cluster-enabled": "yes" })).connect();
+  const client = await (await startRedis7(scope, { "cluster-enabled": "yes" })).connect();
   const tags = tagsFor([0, 5460, 16383]);
   for (const key of ["key", "{}x", "{a}b", "a{bc}d{e}", "123456789", "{{a}}", ...tags])
     expect(slotOf(key)).toBe(Number(await client.ask("CLUSTER", "KEYSLOT", key)));
@@ -27,7 +27,7 @@ test("slots and tags agree with redis-server", async () => {
 });
 
 test("the router reuses the node that last served a slot", async () => {
-  const servers = [await startRedis(scope, { "cluster-enabled": "yes" }), await startRedis(scope)];
+  const servers = [await startRedis7(scope, { "cluster-enabled": "yes" }), await startRedis7(scope)];
   await ownAllSlots(servers[0]!);
   const stats = new LoadStats();
   const ports = servers.map(({ port }) => port);
@@ -59,7 +59,7 @@ describe("on one node", () => {
 
   let server: Server;
   beforeAll(async () => {
-    server = await startRedis(scope, { "cluster-enabled": "yes" });
+    server = await startRedis7(scope, { "cluster-enabled": "yes" });
     await ownAllSlots(server);
   });
 
@@ -139,7 +139,7 @@ describe("on one node", () => {
 });
 
 longTest("the load follows slots that redis-cli migrates, and counts the redirections", async () => {
-  const servers = await Promise.all([0, 1, 2].map(() => startRedis(scope, { "cluster-enabled": "yes" })));
+  const servers = await Promise.all([0, 1, 2].map(() => startRedis7(scope, { "cluster-enabled": "yes" })));
   const [first, , third] = servers;
   const addresses = servers.map(({ address }) => address);
   await redisCli(["--cluster", "create", ...addresses, "--cluster-yes"]);

@@ -8,7 +8,7 @@ import { deflateRawSync } from "node:zlib";
 import { Scope } from "../cleanup.ts";
 import { eventually } from "../eventually.ts";
 import { freePort } from "../ports.ts";
-import { redisCli, startRedis, type Server } from "../servers.ts";
+import { redisCli, startRedis7, type Server } from "../servers.ts";
 
 const LIMIT_MS = 60_000;
 /** Maximum number of packets kept per type. Each kept packet has a different length. */
@@ -74,7 +74,7 @@ async function record(scope: Scope): Promise<void> {
   const buses: number[] = [];
   for (let i = 0; i < 5; i++) {
     const bus = await freePort();
-    const server = await startRedis(scope, {
+    const server = await startRedis7(scope, {
       "cluster-enabled": "yes",
       "cluster-node-timeout": 2000,
       "cluster-announce-bus-port": bus,

@@ -13,7 +13,7 @@ import { eventually } from "../eventually.ts";
 import { freePorts } from "../ports.ts";
 import { run } from "../process.ts";
 import { repetitions } from "../repetitions.ts";
-import { startRedis, startSubject, type Server } from "../servers.ts";
+import { startRedis7, startSubject, type Server } from "../servers.ts";
 import { tempDir } from "../temp.ts";
 
 export type Kind = "redis" | "ours";
@@ -57,7 +57,7 @@ export class FixtureNode {
   async start(timeoutMs = this.timeoutMs): Promise<void> {
     const config = ["cluster-enabled yes", `cluster-node-timeout ${timeoutMs}`];
     const flags = { "repl-diskless-sync-delay": 0, "repl-ping-replica-period": 1 };
-    const start = this.role.kind === "redis" ? startRedis : startSubject;
+    const start = this.role.kind === "redis" ? startRedis7 : startSubject;
     this.server = await start(this.scope, flags, { port: this.port, dir: this.dir, config });
     this.client = await this.server.connect();
   }

@@ -17,7 +17,7 @@ import {
 } from "../cluster.ts";
 import { eventually } from "../eventually.ts";
 import { freePort, freePorts } from "../ports.ts";
-import { type Server, startRedis, startSubject } from "../servers.ts";
+import { type Server, startRedis7, startSubject } from "../servers.ts";
 import { tempDir } from "../temp.ts";
 
 export type Kind = "subject" | "redis";
@@ -155,7 +155,7 @@ export class GrowingCluster {
 
   async #start(name: string, dir: string, port: number, config: readonly string[]): Promise<void> {
     const kind = this.kinds[Number(name) - FIRST_NAME];
-    const start = kind === "redis" ? startRedis : startSubject;
+    const start = kind === "redis" ? startRedis7 : startSubject;
     this.#servers.set(name, await start(this.scope, {}, { port, dir, config }));
   }
 

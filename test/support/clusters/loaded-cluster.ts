@@ -12,7 +12,7 @@ import { createWithCli, type NodeLine, nodesOf, untilAgreed, untilOk, untilRepli
 import { eventually } from "../eventually.ts";
 import { freePorts } from "../ports.ts";
 import { type Random } from "../random.ts";
-import { type Flags, type Server, type startSlotmesh, type StartOptions, startRedis } from "../servers.ts";
+import { type Flags, type Server, type startSlotmesh, type StartOptions, startRedis7 } from "../servers.ts";
 import { tempDir } from "../temp.ts";
 
 /** Number of hot slots. These are the lowest slots, and they hold half of the workload's keys. */
@@ -170,7 +170,7 @@ export class LoadedCluster {
 
   /** Saves a node's RDB file and returns the number of keys that redis-server loads from it. */
   countInFile(scope: Scope, port: number): Promise<number> {
-    return this.#readFile(scope, port, startRedis, async (reader) =>
+    return this.#readFile(scope, port, startRedis7, async (reader) =>
       Number(await (await reader.connect()).ask("DBSIZE")),
     );
   }

@@ -6,7 +6,7 @@ import type { Scope } from "../cleanup.ts";
 import { type Answer, manage, type ManageOptions, type Named, statements } from "./cluster-cli.ts";
 import { changes, type ClusterContents, readContents } from "./cluster-data.ts";
 import { nodesOf, untilAgreed, untilReplicating } from "../cluster.ts";
-import { type Flags, type Server, type StartOptions, startRedis, startSubject } from "../servers.ts";
+import { type Flags, type Server, type StartOptions, startRedis7, startSubject } from "../servers.ts";
 import { tempDir } from "../temp.ts";
 
 /** The exit code and normalized output of one redis-cli run. */
@@ -24,7 +24,7 @@ export class Twin {
 
   constructor(
     private readonly scope: Scope,
-    private readonly startNode: typeof startRedis,
+    private readonly startNode: typeof startRedis7,
   ) {
     this.dir = tempDir(scope);
   }
@@ -34,8 +34,8 @@ export class Twin {
   }
 
   /** Starts a redis-server, even in the cluster under test. */
-  async startRedis(name: string, flags: Flags): Promise<void> {
-    this.servers.set(name, await startRedis(this.scope, flags));
+  async startRedis7(name: string, flags: Flags): Promise<void> {
+    this.servers.set(name, await startRedis7(this.scope, flags));
   }
 
   server(name: string): Server {
@@ -110,7 +110,7 @@ export class Twins {
   readonly subject: Twin;
 
   constructor(scope: Scope) {
-    this.reference = new Twin(scope, startRedis);
+    this.reference = new Twin(scope, startRedis7);
     this.subject = new Twin(scope, startSubject);
   }
 

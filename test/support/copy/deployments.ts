@@ -9,7 +9,7 @@ import { parseNodes, untilAgreed } from "../cluster.ts";
 import { eventually } from "../eventually.ts";
 import { hasPeer, startPeer } from "../peers.ts";
 import type { Argument, Plain } from "../resp.ts";
-import { type Flags, type Server, type StartOptions, startRedis, startSlotmesh } from "../servers.ts";
+import { type Flags, type Server, type StartOptions, startRedis7, startSlotmesh } from "../servers.ts";
 import { KeyedClient } from "./keyed-client.ts";
 
 /** "redis" is Redis 8.8 and "valkey" is Valkey 9.1, as in peers.ts. */
@@ -194,7 +194,7 @@ function startNode(scope: Scope, deployment: DeploymentOptions, port: number | u
   };
   if (product === "slotmesh") return startSlotmesh(scope, flags, options);
   return product === "redis-7.0"
-    ? startRedis(scope, flags, options)
+    ? startRedis7(scope, flags, options)
     : startPeer(scope, product, flags, options);
 }
 

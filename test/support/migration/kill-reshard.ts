@@ -29,7 +29,7 @@ import {
 } from "../clusters/loaded-cluster.ts";
 import { type Child, run, spawn } from "../process.ts";
 import { type Random } from "../random.ts";
-import { type Flags, type startSlotmesh, startRedis } from "../servers.ts";
+import { type Flags, type startSlotmesh, startRedis7 } from "../servers.ts";
 
 export type Victim = "source" | "target";
 
@@ -150,7 +150,7 @@ export class Reshards {
     };
     const readSnapshots = async (): Promise<void> => {
       for (const port of [candidate.port, ...others])
-        snapshots.push(await cluster.readVersions(scope, port, startRedis));
+        snapshots.push(await cluster.readVersions(scope, port, startRedis7));
     };
     await Promise.all([eventually(takesOver, LIMIT_MS, "the replica is promoted"), readSnapshots()]);
     const fixes = await this.#fix(candidate.port);
@@ -159,7 +159,7 @@ export class Reshards {
     cluster.expectClean();
     const places = await cluster.locateKeys([candidate.port, ...others]);
 
-    const losesSlot = this.start === startRedis && cluster.notes.some((note) => ASSIGNED_SLOT.test(note));
+    const losesSlot = this.start === startRedis7 && cluster.notes.some((note) => ASSIGNED_SLOT.test(note));
     if (losesSlot) await this.#renewCluster();
     else await this.#restart(dying.port, places);
     return { fixes, arrived, unreplicated, failoverMs };

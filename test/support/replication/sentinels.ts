@@ -8,7 +8,7 @@ import { Client } from "../client.ts";
 import { eventually } from "../eventually.ts";
 import { untilLinked } from "./replication.ts";
 import { slotmesh, TESTED_RUNTIME } from "../install/runtimes.ts";
-import { type Server, start, type StartOptions, startSlotmesh, startRedis } from "../servers.ts";
+import { type Server, start, type StartOptions, startSlotmesh, startRedis7 } from "../servers.ts";
 import { tempDir } from "../temp.ts";
 
 export type Implementation = "slotmesh" | "redis";
@@ -50,7 +50,7 @@ export async function startReplicated(
     const extra = { ...flags, "repl-diskless-sync-delay": 0 };
     servers.push(
       await (implementation === "redis"
-        ? startRedis(scope, extra)
+        ? startRedis7(scope, extra)
         : startSlotmesh(scope, { ...extra, "cluster-enabled": "no" })),
     );
   }

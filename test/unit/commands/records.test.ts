@@ -8,7 +8,7 @@ import { InProcess, type Record } from "../../support/engine/inprocess.ts";
 import { type Random, seeded } from "../../support/random.ts";
 import { repetitions } from "../../support/repetitions.ts";
 import { ReplyReader } from "../../support/resp.ts";
-import { startRedis } from "../../support/servers.ts";
+import { startRedis7 } from "../../support/servers.ts";
 
 /** Allowed difference between absolute expiry times, which the two servers compute at different moments. */
 const TOLERANCE_MS = 60_000;
@@ -85,7 +85,7 @@ const scope = fileScope();
 let redis: Client;
 let replica: FakeReplica;
 beforeAll(async () => {
-  const server = await startRedis(scope, { "repl-diskless-sync": "no", "repl-timeout": 3600 });
+  const server = await startRedis7(scope, { "repl-diskless-sync": "no", "repl-timeout": 3600 });
   redis = await server.connect();
   replica = new FakeReplica(server.port);
   await replica.ready();
