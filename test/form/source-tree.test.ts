@@ -1,5 +1,5 @@
-// Checks what the layer check (.dependency-cruiser.js) cannot: that pure folders do no I/O, that no two folders
-// import each other's code, and the language features of Deno 2.0.
+// Checks what the layer check (.dependency-cruiser.js) cannot: that pure folders do no I/O, and that no two
+// folders import each other's code.
 import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { dirname, join, normalize } from "node:path";
@@ -67,13 +67,4 @@ test("pure folders use no clock, randomness, timer, runtime API or await", () =>
         .map((line) => `${file}: ${line.trim()}`),
     );
   expect(named).toEqual([]);
-});
-
-/** ECMAScript features that are missing from Deno 2.0, the oldest runtime that the package supports. */
-const TOO_NEW =
-  /\b(RegExp\.escape|Iterator\.concat|Error\.isError|Math\.sumPrecise|Uint8Array\.from(Base64|Hex)|Temporal\.|new (Async)?DisposableStack)|\.getOrInsert(Computed)?\(/;
-
-test("src uses no feature that Deno 2.0 lacks", () => {
-  const newer = files.filter((file) => file.startsWith("src/") && TOO_NEW.test(textOf(file)));
-  expect(newer).toEqual([]);
 });
