@@ -52,7 +52,7 @@ import {
 } from "./lists.ts";
 import { compactionPolicy } from "./compaction-policy.ts";
 import { PEER_DIRECTIVES } from "./peer-directives.ts";
-import { validateTitleTemplate } from "./title.ts";
+import { validateTitleTemplate } from "./title-template.ts";
 import { DUPLICATE_POLICIES, MAX_CHUNK_BYTES, MIN_CHUNK_BYTES } from "../engine/series/model.ts";
 import { isIpv4, isIpv6 } from "../cluster/ip-address.ts";
 

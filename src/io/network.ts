@@ -8,7 +8,8 @@
 import { after, monotonicMs, type Timer } from "./clock.ts";
 import { FaultDomain } from "./fault-domain.ts";
 import { randomFraction } from "./random.ts";
-import { Connection, faultyNetworks, type SocketReceiver } from "./transport/connection.ts";
+import type { SocketReceiver } from "./transport/socket-receiver.ts";
+import { Connection, faultyNetworks } from "./transport/connection.ts";
 import type { Outlet } from "./output/gathered-output.ts";
 
 export interface NetworkNode {

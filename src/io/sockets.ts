@@ -1,15 +1,9 @@
 // Opens sockets, with the same interface on every runtime: `listen` and `connect`. Both yield a buffered
 // `Connection` (transport/connection.ts).
 import { after, type Timer, untilSoon } from "./clock.ts";
-import {
-  Connection,
-  type ConnectionHandler,
-  type Events,
-  events,
-  faultyNetworks,
-  handle,
-  openSockets,
-} from "./transport/connection.ts";
+import { type Events, events, handle } from "./transport/socket-receiver.ts";
+import type { ConnectionHandler } from "./transport/connection-handler.ts";
+import { Connection, faultyNetworks, openSockets } from "./transport/connection.ts";
 import { FaultDomain } from "./fault-domain.ts";
 import { canonicalHost, findMemoryHost, findRoute, ownListeners, table } from "./intercept/routes.ts";
 import { codeOf } from "./reason.ts";
@@ -21,7 +15,8 @@ import type { Attempt, ListenOptions, RawListener, Transport } from "./transport
 import { bunTransport } from "./transport/bun.ts";
 import { nodeTransport } from "./transport/node.ts";
 
-export { Connection, type ConnectionHandler, openSockets } from "./transport/connection.ts";
+export type { ConnectionHandler } from "./transport/connection-handler.ts";
+export { Connection, openSockets } from "./transport/connection.ts";
 export { unconnected } from "./transport/unconnected.ts";
 
 let transport: Transport = runtimeName === "Bun" ? bunTransport : nodeTransport;

@@ -33,35 +33,12 @@ import {
   RDB_SLOT_IMPORT,
   RDB_SLOT_INFO,
   RDB_TYPE_HASH,
-  RDB_TYPE_HASH_LISTPACK,
-  RDB_TYPE_HASH_LISTPACK_EX,
-  RDB_TYPE_HASH_LISTPACK_EX_PRE_GA,
-  RDB_TYPE_HASH_METADATA,
-  RDB_TYPE_HASH_METADATA_PRE_GA,
-  RDB_TYPE_HASH_VALKEY,
-  RDB_TYPE_HASH_ZIPLIST,
-  RDB_TYPE_HASH_ZIPMAP,
-  RDB_TYPE_LIST,
-  RDB_TYPE_LIST_QUICKLIST,
-  RDB_TYPE_LIST_QUICKLIST_2,
-  RDB_TYPE_LIST_ZIPLIST,
   RDB_TYPE_MODULE,
   RDB_TYPE_MODULE_PRE_GA,
-  RDB_TYPE_SET,
-  RDB_TYPE_SET_INTSET,
-  RDB_TYPE_SET_LISTPACK,
-  RDB_TYPE_STREAM,
-  RDB_TYPE_STREAM_2,
-  RDB_TYPE_STREAM_3,
-  RDB_TYPE_STREAM_4,
-  RDB_TYPE_STREAM_5,
   RDB_TYPE_STRING,
-  RDB_TYPE_ZSET,
-  RDB_TYPE_ZSET_2,
-  RDB_TYPE_ZSET_LISTPACK,
-  RDB_TYPE_ZSET_ZIPLIST,
   RDB_VERSION_TEMPLATES,
 } from "../../assembly/rdb/format.ts";
+import { COLLECTIONS } from "./collection-types.ts";
 import { RdbError, SkippableDataError, UnsupportedDataError, unsupportedText } from "./errors.ts";
 import { DRAGONFLY_JSON, foreignTypeName } from "./foreign-formats.ts";
 import { HashTemplates, isTemplateType } from "./hash-templates.ts";
@@ -84,16 +61,6 @@ import {
 import { stagingDatabase } from "./staging-databases.ts";
 import { ValueParser } from "./value-parser.ts";
 import { STAGING_FIELD } from "./writer.ts";
-
-/** RDB types of collections, including legacy encodings. */
-export const COLLECTIONS: ReadonlySet<number> = new Set([
-  RDB_TYPE_LIST, RDB_TYPE_SET, RDB_TYPE_ZSET, RDB_TYPE_HASH, RDB_TYPE_ZSET_2, RDB_TYPE_HASH_ZIPMAP,
-  RDB_TYPE_LIST_ZIPLIST, RDB_TYPE_SET_INTSET, RDB_TYPE_ZSET_ZIPLIST, RDB_TYPE_HASH_ZIPLIST, RDB_TYPE_LIST_QUICKLIST,
-  RDB_TYPE_HASH_LISTPACK, RDB_TYPE_ZSET_LISTPACK, RDB_TYPE_LIST_QUICKLIST_2, RDB_TYPE_SET_LISTPACK,
-  RDB_TYPE_STREAM, RDB_TYPE_STREAM_2, RDB_TYPE_STREAM_3,
-  RDB_TYPE_STREAM_4, RDB_TYPE_STREAM_5, RDB_TYPE_HASH_METADATA_PRE_GA, RDB_TYPE_HASH_LISTPACK_EX_PRE_GA,
-  RDB_TYPE_HASH_METADATA, RDB_TYPE_HASH_LISTPACK_EX, RDB_TYPE_HASH_VALKEY,
-]); // prettier-ignore
 
 const MISSING = Symbol("incomplete record");
 const UNEXPECTED_EOF = "unexpected end of file";

@@ -7,9 +7,16 @@
 // connections to one instance are called its "link" (see link.ts).
 import { isIpAddress } from "../cluster/ip-address.ts";
 import { currentAddress } from "./phase.ts";
-import { type Instance, type Master, masterOf, type Server } from "./instance.ts";
-import { type PendingReply, isConnected, type InstanceLink } from "./link.ts";
-import { signingPassword } from "./signed-hellos.ts";
+import {
+  type Instance,
+  type InstanceLink,
+  type Master,
+  masterOf,
+  type PendingReply,
+  type Server,
+} from "./instance.ts";
+import { isConnected } from "./link.ts";
+import { signingPassword } from "./signing-password.ts";
 import type { StepContext } from "./step-context.ts";
 
 export const HELLO_CHANNEL = "__sentinel__:hello";

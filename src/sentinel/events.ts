@@ -2,7 +2,7 @@
 // called a step. A `ChannelId` identifies a connection, not a Pub/Sub channel.
 import type { LogLevel } from "../cluster/events.ts";
 import type { ReplyValue } from "../resp/reply-reader.ts";
-import type { ChannelId } from "./link.ts";
+import type { ChannelId } from "./instance.ts";
 import type { ScriptExit } from "./scripts.ts";
 
 export type SentinelEvent =

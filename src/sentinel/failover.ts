@@ -3,10 +3,9 @@
 // previous phase is confirmed.
 import { sendCommand, requestInfo, sendHellos } from "./connections.ts";
 import { askPeers, canElect, countVotes } from "./election.ts";
-import type { Address, Master, Peer, Replica, Server } from "./instance.ts";
+import type { Address, Failover, Master, Peer, Replica, Server } from "./instance.ts";
 import { isConnected } from "./link.ts";
 import { beginConfigEpoch, changeAddress } from "./masters.ts";
-import type { Failover } from "./phase.ts";
 import { bestReplica } from "./promotion.ts";
 import type { StepContext } from "./step-context.ts";
 

@@ -6,7 +6,8 @@ import { parseEpoch, raiseEpoch } from "./election.ts";
 import { switchMaster, queueReconfigScript } from "./failover.ts";
 import { addPeer, beginConfigEpoch, removePeer } from "./masters.ts";
 import { currentAddress } from "./phase.ts";
-import { type HelloRefusal, signingPassword, withoutSignature } from "./signed-hellos.ts";
+import { signingPassword } from "./signing-password.ts";
+import { type HelloRefusal, withoutSignature } from "./signed-hellos.ts";
 import { parseAddress, type SentinelState } from "./state.ts";
 import type { StepContext } from "./step-context.ts";
 

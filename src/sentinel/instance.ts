@@ -1,8 +1,7 @@
-// Types and constructors for the instances that a sentinel monitors: masters, their replicas, and the other
+// The types of the instances that a sentinel monitors: masters, their replicas, and the other
 // sentinels (peers) of each master. A server is a master or a replica. In protocol output, a replica is
 // called `slave`.
-import type { Failover } from "./phase.ts";
-import type { InstanceLink } from "./link.ts";
+import type { ReplyValue } from "../resp/reply-reader.ts";
 
 export interface Address {
   /** An IP address, or a hostname if `resolve-hostnames` is enabled. */
@@ -13,7 +12,7 @@ export interface Address {
 
 export type Role = "master" | "replica";
 
-interface Monitored {
+export interface Monitored {
   /** The configured name of a master, the `ip:port` of a replica, or the ID of a sentinel. */
   readonly name: string;
   address: Address;
@@ -35,7 +34,7 @@ interface Monitored {
 }
 
 /** State of a master or replica, mostly taken from its INFO replies. */
-interface MonitoredServer extends Monitored {
+export interface MonitoredServer extends Monitored {
   /** Time of the last INFO reply, or 0 if there has been none. */
   infoAtMs: number;
   info: string | undefined;
@@ -125,6 +124,113 @@ export interface Peer extends Monitored {
 export type Server = Master | Replica;
 export type Instance = Server | Peer;
 
+/** The phases of a Sentinel failover. Each phase has only its own fields. */
+export type Failover =
+  | { readonly phase: "none" }
+  /**
+   * This sentinel is collecting votes. A forced failover (SENTINEL FAILOVER) needs no votes, and the master
+   * need not be down.
+   */
+  | {
+      readonly phase: "electing";
+      readonly epoch: number;
+      readonly isForced: boolean;
+      /**
+       * True once votes have been requested from the other sentinels. This happens only after this sentinel's
+       * own vote is on disk.
+       */
+      readonly isRequestSent: boolean;
+      readonly sinceMs: number;
+    }
+  /**
+   * A replica is selected but has not reported the master role yet. `isRequestSent` is true once SLAVEOF NO
+   * ONE was sent.
+   */
+  | {
+      readonly phase: "promoting";
+      readonly epoch: number;
+      readonly isForced: boolean;
+      readonly replica: Replica;
+      readonly isRequestSent: boolean;
+      readonly sinceMs: number;
+    }
+  /**
+   * The promotion is confirmed, and the other replicas are being reconfigured. The failover can no longer be
+   * aborted.
+   */
+  | {
+      readonly phase: "promoted";
+      readonly epoch: number;
+      readonly isForced: boolean;
+      readonly replica: Replica;
+      readonly sinceMs: number;
+    };
+
+/** Identifies a connection. The state machine allocates these IDs and never reuses them. */
+export type ChannelId = number;
+
+/** Describes how to handle the reply to a request. Replies arrive in request order. */
+export type PendingReply =
+  | { readonly type: "ignored" }
+  | { readonly type: "ping" | "info" | "hello"; readonly instance: Instance }
+  /** SENTINEL IS-MASTER-DOWN-BY-ADDR. */
+  | { readonly type: "state"; readonly peer: Peer }
+  | ReplicaCheck;
+
+/** Collects the replies to the requests that verify a master's replicas (replica-discovery.ts). */
+export interface ReplicaCheck {
+  readonly type: "replicas";
+  readonly instance: Master;
+  /** The number of requests. */
+  readonly count: number;
+  readonly replies: ReplyValue[];
+}
+
+/**
+ * A link holds a sentinel's connections to one instance (a master, a replica or another sentinel), with their
+ * pending replies and PING timestamps. Another sentinel counts as a separate instance for each master that
+ * both sentinels monitor. Those instances share one link, so one PING per second suffices for any number of
+ * masters.
+ */
+export interface InstanceLink {
+  /**
+   * The instances that use this link. A link to a master or replica has one owner. A link to another sentinel
+   * has one owner for each master that both sentinels monitor.
+   */
+  readonly owners: Set<Instance>;
+  /** The command connection, either connecting or established. */
+  commands: ChannelId | undefined;
+  /**
+   * The Pub/Sub connection that receives hello messages. A link to another sentinel has no such connection.
+   */
+  hellos: ChannelId | undefined;
+  /** Number of replies still expected on the hello connection, up to and including the reply to SUBSCRIBE. */
+  helloRepliesDue: number;
+  /** Time at which the command connection was opened. */
+  commandsSinceMs: number;
+  /** Time at which the hello connection was opened. */
+  hellosSinceMs: number;
+  /** Time of the last message on the hello connection, including this sentinel's own hellos. */
+  lastHelloAtMs: number;
+  /** Local IP address of the command connection. Empty until the connection is established. */
+  localIp: string;
+  /** The replies still expected on the command connection, oldest first. */
+  pendingReplies: PendingReply[];
+  /** Time of the last connection attempt. */
+  lastConnectAttemptAtMs: number;
+  /**
+   * Time of the oldest PING without a valid reply, or 0 if there is no such PING. Losing the connection does
+   * not reset this time.
+   */
+  pingPendingSinceMs: number;
+  /** Time of the last PING sent. */
+  pingSentAtMs: number;
+  /** Time of the last PING reply of any kind. */
+  lastPingReplyAtMs: number;
+  /** Time of the last valid PING reply (PONG, LOADING or MASTERDOWN). */
+  availableAtMs: number;
+}
+
 export interface MasterSettings {
   quorum: number;
   downAfterMs: number;
@@ -155,104 +261,3 @@ export const masterOf = (instance: Instance): Master =>
 /** Formats `host:port`, with an IPv6 address in brackets. */
 export const formatHostPort = (host: string, port: number): string =>
   host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
-
-function createMonitored(name: string, address: Address, link: InstanceLink): Monitored {
-  return {
-    name,
-    address,
-    runId: undefined,
-    link,
-    isDown: false,
-    downSinceMs: 0,
-    helloSentAtMs: 0,
-  };
-}
-
-function createMonitoredServer(
-  role: Role,
-  name: string,
-  address: Address,
-  link: InstanceLink,
-  nowMs: number,
-): MonitoredServer {
-  return {
-    ...createMonitored(name, address, link),
-    infoAtMs: 0,
-    info: undefined,
-    reportedRole: role,
-    reportedRoleAtMs: nowMs,
-    masterHost: undefined,
-    masterPort: 0,
-    masterChangedAtMs: nowMs,
-    isLinkedToMaster: false,
-    linkDownMs: 0,
-    priority: DEFAULT_PRIORITY,
-    offset: 0,
-    isAnnounced: true,
-    isScriptKilled: false,
-  };
-}
-
-export function createMaster(
-  name: string,
-  address: Address,
-  settings: MasterSettings,
-  link: InstanceLink,
-  nowMs: number,
-): Master {
-  return {
-    ...createMonitoredServer("master", name, address, link, nowMs),
-    kind: "master",
-    replicas: new Map(),
-    sentinels: new Map(),
-    settings,
-    configEpoch: 0,
-    formerAddress: undefined,
-    isObjectivelyDown: false,
-    objectivelyDownSinceMs: 0,
-    votedFor: undefined,
-    voteEpoch: 0,
-    failover: { phase: "none" },
-    lastAttemptAtMs: 0,
-    awaitsVoters: false,
-    delayLoggedForMs: 0,
-    rebootSinceMs: undefined,
-  };
-}
-
-export function createReplica(
-  master: Master,
-  name: string,
-  address: Address,
-  link: InstanceLink,
-  nowMs: number,
-): Replica {
-  return {
-    ...createMonitoredServer("replica", name, address, link, nowMs),
-    kind: "replica",
-    master,
-    reconfiguration: "not asked",
-    reconfigSentAtMs: 0,
-  };
-}
-
-export function createPeer(
-  master: Master,
-  id: string,
-  address: Address,
-  link: InstanceLink,
-  nowMs: number,
-): Peer {
-  return {
-    ...createMonitored(id, address, link),
-    kind: "sentinel",
-    master,
-    runId: id,
-    reportsMasterDown: false,
-    votedFor: undefined,
-    voteEpoch: 0,
-    lastReplyAtMs: nowMs,
-    hasPendingQuery: false,
-    lastHelloAtMs: nowMs,
-  };
-}

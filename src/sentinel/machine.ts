@@ -17,8 +17,7 @@ import { closeCommandConnection, closeHelloConnection, reconnect, sendPeriodical
 import { askPeers } from "./election.ts";
 import type { SentinelEffect, SentinelEvent } from "./events.ts";
 import { advanceFailover, startWhenDue, withdraw } from "./failover.ts";
-import type { Instance, Master } from "./instance.ts";
-import type { ChannelId } from "./link.ts";
+import type { ChannelId, Instance, Master } from "./instance.ts";
 import { handleMessage, handleReply } from "./replies.ts";
 import type { SentinelState } from "./state.ts";
 import { StepContext } from "./step-context.ts";

@@ -1,18 +1,17 @@
 // Adds, removes and resets the masters, replicas and other sentinels in a sentinel's state.
 import { disconnect, release } from "./connections.ts";
+import { createMaster, createPeer, createReplica } from "./new-instances.ts";
 import {
   type Address,
-  createMaster,
-  createPeer,
-  createReplica,
-  type Instance,
   formatHostPort,
+  type Instance,
+  type InstanceLink,
   type Master,
   type MasterSettings,
   type Peer,
   type Replica,
 } from "./instance.ts";
-import { createLink, type InstanceLink } from "./link.ts";
+import { createLink } from "./link.ts";
 import { currentAddress, isPromoted } from "./phase.ts";
 import type { SentinelState } from "./state.ts";
 import type { StepContext } from "./step-context.ts";

@@ -6,8 +6,7 @@ import { ReplyError } from "../resp/errors.ts";
 import { sendCommand, closeHelloConnection, HELLO_CHANNEL } from "./connections.ts";
 import { handleHello } from "./hello.ts";
 import { handleInfo } from "./info.ts";
-import type { Instance, Peer } from "./instance.ts";
-import type { PendingReply, InstanceLink } from "./link.ts";
+import type { Instance, InstanceLink, Peer, PendingReply } from "./instance.ts";
 import { handleCheckReply } from "./replica-discovery.ts";
 import type { StepContext } from "./step-context.ts";
 

@@ -3,8 +3,6 @@
 //
 // A signed hello is `<hello>,<time in µs>,<HMAC of all that precedes>`. Other sentinels ignore a message with more
 // than eight fields, so the plain hello is published too.
-import type { Master } from "./instance.ts";
-import type { SentinelState } from "./state.ts";
 
 /** An older hello cannot introduce a sentinel's address, which may have another owner by now. */
 const MAX_AGE_US = 60_000_000;
@@ -22,10 +20,6 @@ export interface Signer {
 
 /** The reason for which a hello is ignored. A `duplicate` is normal, because each hello arrives on several links. */
 export type HelloRefusal = "unsigned" | "signature" | "clock" | "duplicate";
-
-/** Returns the password with which the sentinels of a master sign, or an empty string if there is none. */
-export const signingPassword = ({ settings, environment }: SentinelState, master: Master): string =>
-  settings.password || environment.password || master.settings.password;
 
 /** Returns a hello without its signature, if it has one. */
 export const withoutSignature = (message: string): string => SIGNED.exec(message)?.[1] ?? message;
@@ -72,15 +66,4 @@ export class SignedHellos {
   #forgetBefore(timeUs: number): void {
     for (const [sender, newestUs] of this.#newestUs) if (newestUs < timeUs) this.#newestUs.delete(sender);
   }
-}
-
-/** Returns the warnings about passwords that a client of a monitored server could obtain. */
-export function passwordWarnings(state: SentinelState): readonly string[] {
-  const hasPassword = state.masters.values().some((master) => signingPassword(state, master) !== "");
-  if (state.signedHellos?.isRequired === true || !hasPassword) return [];
-  return [
-    "Any user of a monitored server who may publish on __sentinel__:hello can make this sentinel send its " +
-      "passwords to another address. Remove 'sentinel-signed-hellos no', or deny that channel " +
-      "to other users with the ACL rule 'resetchannels'.",
-  ];
 }

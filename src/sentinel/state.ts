@@ -1,8 +1,7 @@
 // The state of a sentinel: its global settings, monitored masters and current epoch, with helpers to resolve
 // and compare addresses.
 import { isIpAddress } from "../cluster/ip-address.ts";
-import type { Address, Instance, Master } from "./instance.ts";
-import type { ChannelId, InstanceLink } from "./link.ts";
+import type { Address, ChannelId, Instance, InstanceLink, Master } from "./instance.ts";
 import type { ScriptQueue } from "./scripts.ts";
 import type { SignedHellos } from "./signed-hellos.ts";
 import { parseInteger } from "./number.ts";

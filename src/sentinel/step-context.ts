@@ -4,8 +4,7 @@
 import type { LogLevel } from "../cluster/events.ts";
 import type { Random } from "../cluster/options.ts";
 import type { SentinelEffect } from "./events.ts";
-import { type Instance, masterOf } from "./instance.ts";
-import type { ChannelId } from "./link.ts";
+import { type ChannelId, type Instance, masterOf } from "./instance.ts";
 import type { SentinelState } from "./state.ts";
 
 const WARNING_INTERVAL_MS = 60_000;

@@ -5,7 +5,7 @@ import type { CommandLink } from "../../client/command-link.ts";
 import { isSecretDirective } from "../../config/config.ts";
 import { findDirective } from "../../config/directives.ts";
 import { daysUntil } from "../../io/tls/expiry.ts";
-import type { TlsSession } from "../../io/transport/connection.ts";
+import type { TlsSession } from "../../io/transport/connection-handler.ts";
 import { infoFields } from "../../resp/info-fields.ts";
 import { fieldsOf, type ReplyValue } from "../../resp/reply-reader.ts";
 import type { NodeLine } from "../node-view.ts";

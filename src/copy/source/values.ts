@@ -29,7 +29,7 @@ import { HashTemplates, isTemplateType } from "../../rdb/hash-templates.ts";
 import { knownVersion } from "../../rdb/header.ts";
 import { SERIES_TYPE, T_DIGEST_TYPE } from "../../rdb/module-types.ts";
 import { PayloadBuilder, payloadVersion } from "../../rdb/payload.ts";
-import { COLLECTIONS } from "../../rdb/reader.ts";
+import { COLLECTIONS } from "../../rdb/collection-types.ts";
 import type { RdbValue } from "../../rdb/sink.ts";
 import { skipArray, skipModuleValue } from "../../rdb/skipped-values.ts";
 import {

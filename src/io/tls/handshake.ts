@@ -1,12 +1,8 @@
 // Turns an open TCP socket into a TLS `Connection`, and decides whether the peer is trusted. The decision is
 // made here and not by the runtime, so that every runtime applies the same rules and gives the same reasons.
-import {
-  Connection,
-  events,
-  openSockets,
-  type SocketReceiver,
-  type TlsSession,
-} from "../transport/connection.ts";
+import { events, type SocketReceiver } from "../transport/socket-receiver.ts";
+import type { TlsSession } from "../transport/connection-handler.ts";
+import { Connection, openSockets } from "../transport/connection.ts";
 import type { FaultDomain, Resource } from "../fault-domain.ts";
 import { builtin, runtimeName } from "../runtime.ts";
 import { startBunTls } from "../transport/bun-tls.ts";

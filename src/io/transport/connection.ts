@@ -11,9 +11,11 @@ import { monotonicUs } from "../clock.ts";
 import { contained, FaultDomain, type Resource } from "../fault-domain.ts";
 import type { PolledSocket, SocketReader } from "../poller/polled-socket.ts";
 import { poller } from "../poller/process-poller.ts";
+import type { ConnectionHandler, TlsSession } from "./connection-handler.ts";
 import { hasHungUp } from "./hang-up.ts";
-import { type ExceededBuffer, GUARDED_CHUNK_BYTES, LoginGuard } from "./login-guard.ts";
-import type { BorrowedInput, RawSocket, SocketEvents, SocketSource, UrlLogin } from "./transport.ts";
+import { GUARDED_CHUNK_BYTES, LoginGuard } from "./login-guard.ts";
+import { closing, ended, handle, received, type SocketReceiver } from "./socket-receiver.ts";
+import type { BorrowedInput, RawSocket, SocketSource, UrlLogin } from "./transport.ts";
 import { type RealTimeout, setImmediate, startTimeout } from "../time/real-time.ts";
 import { NO_RUN, type Outlet, type OutputBuffer } from "../output/gathered-output.ts";
 import { type ByteRange, type BorrowedBytes, OutputQueue } from "../output/output-queue.ts";
@@ -60,75 +62,11 @@ export const PAUSED_BY_DISK = 4;
 /** The address reported for both ends of a Unix socket, as in redis-server. */
 const UNIX_ADDRESS = "/unixsocket";
 
-/**
- * Receives the raw events of a socket. The receiver is either the Connection itself, or a fault injector that
- * delays the events and then passes them to the Connection (see network.ts).
- */
-export interface SocketReceiver {
-  readonly domain: FaultDomain | undefined;
-  /** See `SocketEvents.owesReply`. */
-  readonly owesReply?: boolean;
-  onData(chunk: Uint8Array): void;
-  /** Called outside the fault domain. See `SocketEvents.borrowedData`. */
-  onBorrowedInput?(input: BorrowedInput): void;
-  onDrain(): void;
-  onEnd(): void;
-  onClose(): void;
-  /** Called on a socket error. */
-  close(): void;
-}
-
 /** The simulated networks that currently inject partitions, delay or packet loss. See network.ts. */
 export const faultyNetworks = new Set<{
   opened(connection: Connection): void;
   waitUntilReachable(port: number, timeoutMs: number): Promise<void> | undefined;
 }>();
-
-/** The application's callbacks for a connection. */
-export interface ConnectionHandler {
-  /** Called with received data. The handler may keep `chunk`. */
-  received(chunk: Uint8Array): void;
-  /** The largest chunk that the handler wants now. Default: `CHUNK_BYTES`. */
-  readonly chunkBytes?: number;
-  /**
-   * Called by the poller and under Node, so that the handler can read into its own memory. Returns false,
-   * without reading, to get the data through `received`.
-   */
-  readable?(source: SocketSource): boolean;
-  /** True while a request waits for its reply. */
-  readonly isSuspended?: boolean;
-  /** Called when the output queue has become empty. */
-  drained?(): void;
-  /**
-   * Called when the peer has shut down its sending side. A handler that implements this must call `finish`
-   * after sending its remaining output.
-   */
-  ended?(): void;
-  /**
-   * Called after `finish`, once all output has been written and the connection is only waiting for the peer
-   * to close.
-   */
-  finished?(): void;
-  /** Called before the connection of a client that has not logged in is closed for its buffers. */
-  exceededLoginLimit?(buffer: ExceededBuffer): void;
-  /** Called exactly once, regardless of which side closed the connection. */
-  closed(): void;
-}
-
-/** The TLS state of a connection. */
-export interface TlsSession {
-  /** The CN of the peer's verified certificate. Undefined without a certificate, or unless it has one CN. */
-  readonly peerCommonName: string | undefined;
-  /** When the peer's verified certificate expires, in Unix milliseconds. Undefined without a certificate. */
-  readonly peerExpiresAtMs: number | undefined;
-  /** Returns true if the server's certificate is valid for a name or an IP address. Only on the client's side. */
-  readonly isPeerValidFor?: (name: string) => boolean;
-  /**
-   * The reason why the connection failed, if TLS explains it. Read it in the `closed` callback. In TLS 1.3, a
-   * server rejects a client certificate only after `connect` has resolved.
-   */
-  readonly closeReason: string | undefined;
-}
 
 export class Connection implements Outlet, Resource, SocketReader, SocketReceiver, ScheduledWriter {
   readonly remoteAddress: string;
@@ -641,40 +579,6 @@ export class Connection implements Outlet, Resource, SocketReader, SocketReceive
     this.#deadline.unref();
   }
 }
-
-/**
- * Dispatches a socket event in the receiver's fault domain, which handles any exception. If the receiver has
- * no domain, an exception is deliberately left uncaught: a partly executed request may have left inconsistent
- * state, so the process must not go on to serve the next client.
- */
-export function handle<U extends SocketReceiver, T>(
-  handler: U | undefined,
-  work: (handler: U, argument: T) => void,
-  argument: T,
-): void {
-  if (handler === undefined) return;
-  if (handler.domain === undefined) return work(handler, argument);
-  handler.domain.run(work, handler, argument);
-}
-
-const received = (handler: SocketReceiver, chunk: Uint8Array): void => handler.onData(chunk);
-const drained = (handler: SocketReceiver): void => handler.onDrain();
-const ended = (handler: SocketReceiver): void => handler.onEnd();
-const closed = (handler: SocketReceiver): void => handler.onClose();
-const closing = (handler: SocketReceiver): void => handler.close();
-
-export type Events = SocketEvents<SocketReceiver | undefined>;
-
-/** Passes the events of a socket to its current receiver. */
-export const events: Omit<Events, "open"> = {
-  data: (socket, chunk) => handle(socket.data, received, chunk),
-  borrowedData: (socket, input) => socket.data?.onBorrowedInput?.(input),
-  drain: (socket) => handle(socket.data, drained, undefined),
-  end: (socket) => handle(socket.data, ended, undefined),
-  close: (socket) => handle(socket.data, closed, undefined),
-  error: (socket) => handle(socket.data, closing, undefined),
-  owesReply: (socket) => socket.data?.owesReply === true,
-};
 
 /** Converts an IPv4-mapped IPv6 address to plain IPv4. */
 export function plainAddress(address: string): string {

@@ -2,13 +2,22 @@
 // that a sweep over all clients takes about a second. A sweep also sums the clients' figures for INFO.
 import type { Config } from "../../config/config.ts";
 import { steadyMs } from "../../io/clock.ts";
+import type { ClientEviction } from "./client-eviction.ts";
 import { ClientTotals } from "./client-totals.ts";
 import type { ClientConnection } from "./client.ts";
-import type { Clients } from "./clients.ts";
+import type { OutputLimits } from "./output-limits.ts";
 
 /** Up to this many clients, each tick checks all of them, and INFO sums their current figures. */
 const FEW_CLIENTS = 256;
 const SWEEP_MS = 1000;
+
+interface CheckedClients {
+  readonly count: number;
+  readonly eviction: ClientEviction;
+  readonly outputLimits: OutputLimits;
+  all(): Iterable<ClientConnection>;
+  resetReplyPeaksIfDue(nowMs: number): void;
+}
 
 interface Sweep {
   readonly clients: Iterator<ClientConnection>;
@@ -24,7 +33,7 @@ export class ClientChecks {
   #ranAtMs = -Infinity;
 
   constructor(
-    private readonly clients: Clients,
+    private readonly clients: CheckedClients,
     private readonly config: Config,
   ) {}
 

@@ -9,7 +9,7 @@ import { RdbWriter } from "../../rdb/writer.ts";
 import { SharedBytes, type LogReader } from "../../log/shared-bytes.ts";
 import { Snapshot, type SnapshotSource } from "../../rdb/snapshot.ts";
 import { formatInSyncReplicas, type InSyncReplicas } from "../../replication/in-sync-replicas.ts";
-import type { ReplicaLink } from "./replica-link.ts";
+import type { FullSyncReader, ReplicaLink } from "./replica-link.ts";
 import type { Memory } from "../../engine/memory.ts";
 import type { Rdb } from "../../engine/rdb.ts";
 import type { NodeFunctions } from "../execution/scripting/functions.ts";
@@ -23,18 +23,6 @@ const CHUNK_BYTES = 65536;
 
 const NO_BYTES = new Uint8Array(0);
 const encoder = new TextEncoder();
-
-/** One replica's position in an RDB transfer. */
-export interface FullSyncReader {
-  /** Returns the next available bytes. They are valid until the next operation on the transfer. */
-  peek(): Uint8Array;
-  advance(length: number): void;
-  readonly isOver: boolean;
-  /** Bytes kept in memory until this replica has read them. */
-  readonly lagBytes: number;
-  /** True while nothing can be sent because the size of the RDB is not known yet. */
-  readonly isWaiting: boolean;
-}
 
 /** The point in the replication history at which the snapshot was taken. */
 export interface FullSyncOrigin {

@@ -11,7 +11,6 @@ import type { LogReader } from "../../log/shared-bytes.ts";
 import type { ConnectedReplica, ReplicaIdentity } from "../../replication/in-sync-replicas.ts";
 import { LinkSilence } from "../../replication/link-silence.ts";
 import type { ClientConnection } from "../connections/client.ts";
-import type { FullSyncReader } from "./full-sync.ts";
 import type { Totals } from "../base/stats.ts";
 import type { Challenge } from "./replica-proofs.ts";
 
@@ -28,6 +27,18 @@ const LINE_BREAK = Uint8Array.of(10);
 export const MAX_ADDRESSES = 1024;
 
 export const addressOf = ({ ip, port }: ReplicaLink): string => `${ip}:${port}`;
+
+/** One replica's position in an RDB transfer. */
+export interface FullSyncReader {
+  /** Returns the next available bytes. They are valid until the next operation on the transfer. */
+  peek(): Uint8Array;
+  advance(length: number): void;
+  readonly isOver: boolean;
+  /** Bytes kept in memory until this replica has read them. */
+  readonly lagBytes: number;
+  /** True while nothing can be sent because the size of the RDB is not known yet. */
+  readonly isWaiting: boolean;
+}
 
 export class ReplicaLink implements ConnectedReplica {
   phase: "handshake" | "waiting" | "transferring" | "awaitingAck" | "online" = "handshake";

@@ -3,7 +3,7 @@ import { bytesOf, byteText } from "../../base/byte-text.ts";
 import { RespClient } from "../../client/resp-client.ts";
 import type { ReplyValue } from "../../resp/reply-reader.ts";
 import type { SentinelEvent } from "../../sentinel/events.ts";
-import type { ChannelId } from "../../sentinel/link.ts";
+import type { ChannelId } from "../../sentinel/instance.ts";
 import type { NodeTls } from "../connections/tls.ts";
 
 const CONNECT_TIMEOUT_MS = 5000;

@@ -26,7 +26,8 @@ import { lineNames, readingOrder, readLine, savedId, writeLines } from "../../se
 import type { SentinelEffect, SentinelEvent } from "../../sentinel/events.ts";
 import { SentinelMachine } from "../../sentinel/machine.ts";
 import { ScriptQueue } from "../../sentinel/scripts.ts";
-import { passwordWarnings, SignedHellos } from "../../sentinel/signed-hellos.ts";
+import { passwordWarnings } from "../../sentinel/signing-password.ts";
+import { SignedHellos } from "../../sentinel/signed-hellos.ts";
 import { SentinelState } from "../../sentinel/state.ts";
 import type { StepContext } from "../../sentinel/step-context.ts";
 import type { NodeTls } from "../connections/tls.ts";

@@ -1,7 +1,8 @@
 // Tests proc-title-template. The expected titles and errors are those of redis-server 7.0.15.
 import { expect, test } from "bun:test";
 import { Config } from "../../../src/config/config.ts";
-import { validateTitleTemplate, titleOf } from "../../../src/config/title.ts";
+import { validateTitleTemplate } from "../../../src/config/title-template.ts";
+import { titleOf } from "../../../src/config/title.ts";
 
 test.each([
   ["{title} {listen-addr} {server-mode}", "slotmesh 127.0.0.1:6379 [cluster]"],

@@ -6,7 +6,8 @@ import { handleHello } from "../../../src/sentinel/hello.ts";
 import { SentinelMachine } from "../../../src/sentinel/machine.ts";
 import { resetMaster } from "../../../src/sentinel/masters.ts";
 import { ScriptQueue } from "../../../src/sentinel/scripts.ts";
-import { passwordWarnings, SignedHellos } from "../../../src/sentinel/signed-hellos.ts";
+import { passwordWarnings } from "../../../src/sentinel/signing-password.ts";
+import { SignedHellos } from "../../../src/sentinel/signed-hellos.ts";
 import { SentinelState } from "../../../src/sentinel/state.ts";
 import { helloSigner } from "../../../src/server/sentinel/signer.ts";
 
