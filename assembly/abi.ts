@@ -183,7 +183,7 @@ export const STATE_CALL_SLOT = 360;
 export const STATE_CALL_LOGGED = 364;
 /** u32: the host completes a call with a longer reply. At most MAX_DIRECT_REPLY_BYTES. */
 export const STATE_CALL_REPLY_BYTES = 368;
-/** u32: the number of entries in the journal. The host resets it to 0. */
+/** u32: the number of entries in the call log. The host resets it to 0. */
 export const STATE_CALL_COUNT = 372;
 /** The command id (u32) and the return value (i32) of an unfinished call. */
 export const STATE_CALL_ID = 376;
@@ -191,14 +191,14 @@ export const STATE_CALL_STATUS = 380;
 /** Glob patterns of | length u8 | bytes |, followed by a zero. */
 export const STATE_CALL_PATTERNS = 384;
 export const MAX_CALL_PATTERN_BYTES = 256;
-/** The words of an entry in the journal. The record's addresses are equal if the call has no record. */
+/** The words of an entry in the call log. The record's addresses are equal if the call has no record. */
 export const CALL_ID = 0;
 export const CALL_SLOT = 4;
 export const CALL_CHANGES = 8;
 export const CALL_RECORD_START = 12;
 export const CALL_RECORD_END = 16;
 export const CALL_ENTRY_BYTES = 20;
-/** The room for the records of all calls in the journal. */
+/** The room for the records of all calls in the call log. */
 export const CALL_BUFFER_BYTES = 16384;
 export const MAX_DIRECT_ARGUMENTS = 256;
 /** The host copies a longer reply faster. */

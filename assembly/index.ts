@@ -43,7 +43,7 @@ export { isWorthPrefetching, locateKeys } from "./prefetch/keys";
 export { runRequests } from "./pipeline/run";
 export { addDirectCommand, clearDirectCommands } from "./calls/commands";
 export { addDirectNumber, addDirectString, continueDirectString } from "./calls/request";
-export { beginDirectCall, directCallJournal, readDirectReply, runDirectCall } from "./calls/run";
+export { beginDirectCall, directCallLog, readDirectReply, runDirectCall } from "./calls/run";
 export { clearEvents, isChangeWanted, takeEvents } from "./keyspace/events";
 export { takeUnreportedSlots } from "./keyspace/unreported";
 export { evict, isEvictionDelayed } from "./eviction/evict";

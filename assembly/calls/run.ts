@@ -1,5 +1,5 @@
 // Runs the commands that a script calls directly: from the Lua interpreter (assembly/lua/calls.ts) to the engine, without
-// the host. The host states the conditions (src/server/execution/scripting/direct-calls.ts), and later reads a journal
+// the host. The host states the conditions (src/server/execution/scripting/direct-calls.ts), and later reads a call log
 // to count and log the calls. If a call needs more than that, the host completes it at once.
 import {
   CALL_CHANGES,
@@ -48,15 +48,15 @@ import { DirectCommand, findCommand } from "./commands";
 import { addDirectString, BUFFER, DirectRequest } from "./request";
 
 const MAX_CALLS: u32 = 128;
-const JOURNAL: usize = memory.data(MAX_CALLS * CALL_ENTRY_BYTES);
+const CALL_LOG: usize = memory.data(MAX_CALLS * CALL_ENTRY_BYTES);
 
 /** The command of the current call. */
 let current: usize = 0;
-/** The end of the journal's records, where the current request starts. */
+/** The end of the call log's records, where the current request starts. */
 let recordsEnd: usize = 0;
 
-export function directCallJournal(): usize {
-  return JOURNAL;
+export function directCallLog(): usize {
+  return CALL_LOG;
 }
 
 /**
@@ -95,7 +95,7 @@ export function runDirectCall(): i32 {
   const isUnusual = status < 0 || (load<u32>(STATE_EVENT_COUNT) | load<u32>(STATE_FOUND_LARGE)) != 0;
   // `readDirectReply` reads past the end of the reply.
   const isReadable = replyBytes <= load<u32>(STATE_CALL_REPLY_BYTES) && Reply.room() >= 16;
-  if (!isUnusual && isReadable && addToJournal(command.id, status)) {
+  if (!isUnusual && isReadable && addToCallLog(command.id, status)) {
     Reply.truncate(replyAt);
     return replyBytes;
   }
@@ -136,7 +136,7 @@ function isPermitted(key: usize, length: u32): bool {
 }
 
 /** Returns false if the host must take the command's record: several commands may need a unit. */
-function addToJournal(id: u32, status: i32): bool {
+function addToCallLog(id: u32, status: i32): bool {
   const start = recordsEnd;
   if (status != 0 && load<u32>(STATE_CALL_LOGGED) != 0) {
     if (status >= RECORDED) {
@@ -147,7 +147,7 @@ function addToJournal(id: u32, status: i32): bool {
     } else recordsEnd = DirectRequest.end();
   }
   const count = load<u32>(STATE_CALL_COUNT);
-  const entry = JOURNAL + count * CALL_ENTRY_BYTES;
+  const entry = CALL_LOG + count * CALL_ENTRY_BYTES;
   store<u32>(entry, id, CALL_ID);
   store<u32>(entry, load<u32>(STATE_SLOT), CALL_SLOT);
   store<u32>(entry, status & ~RECORDED, CALL_CHANGES);

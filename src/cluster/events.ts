@@ -142,7 +142,7 @@ export type ClusterEffect =
       readonly publisher: NodeId;
       readonly position: StreamPosition | undefined;
     }
-  /** Open a journal for each of these pinned databases, which are about to arrive (see handover.ts). */
+  /** Open a replay buffer for each of these pinned databases, which are about to arrive (see handover.ts). */
   | { readonly type: "handoverStarted"; readonly handover: Handover; readonly databases: readonly number[] }
   /** The markers that an atomic slot migration was waiting for have arrived. */
   | { readonly type: "handoverReady" }

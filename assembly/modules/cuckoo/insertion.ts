@@ -1,4 +1,4 @@
-// Inserts the items of one command. Only an attempt shows whether an item needs a new sub-filter, so a journal keeps
+// Inserts the items of one command. Only an attempt shows whether an item needs a new sub-filter, so an undo log keeps
 // the earlier content of each written slot, and a command that fails is rolled back.
 import { REFUSED_OUT_OF_MEMORY } from "../../abi";
 import { Scratch } from "../../heap/scratch";
@@ -9,11 +9,11 @@ export const ADDED: i32 = 1;
 /** The item has no room, and the filter does not grow. */
 export const FULL: i32 = 2;
 
-/** An entry of the journal: | slot's address u32 | earlier content u8 | */
+/** An entry of the undo log: | slot's address u32 | earlier content u8 | */
 const ENTRY_BYTES: u32 = 5;
 /** The cost of moving one fingerprint, apart from the search of its other bucket. */
 const DISPLACEMENT_STEPS: u32 = 8;
-const journal = Scratch.at(memory.data(512, 8), 512);
+const undoLog = Scratch.at(memory.data(512, 8), 512);
 
 const CURRENT: usize = memory.data(offsetof<Insertion>(), 8);
 
@@ -54,12 +54,12 @@ export class Insertion {
 
   commit(): void {
     this.filter.items += this.addedCount;
-    journal.clear();
+    undoLog.clear();
   }
 
   rollBack(): void {
     undoTo(0);
-    journal.clear();
+    undoLog.clear();
     while (this.filter.count > this.earlierCount) this.filter.pop();
   }
 }
@@ -68,7 +68,7 @@ function place(insertion: Insertion, hash: u64): i32 {
   insertion.steps += insertion.filter.lookupSteps();
   const slot = insertion.filter.find(hash, EMPTY);
   if (slot == 0) return displace(insertion, hash);
-  if (!journal.reserve(ENTRY_BYTES)) return REFUSED_OUT_OF_MEMORY;
+  if (!undoLog.reserve(ENTRY_BYTES)) return REFUSED_OUT_OF_MEMORY;
   exchange(slot, fingerprintOf(hash));
   return ADDED;
 }
@@ -76,12 +76,12 @@ function place(insertion: Insertion, hash: u64): i32 {
 /** Makes room in the newest sub-filter, by moving a chain of fingerprints to their other buckets. */
 function displace(insertion: Insertion, hash: u64): i32 {
   const filter = insertion.filter;
-  const start = journal.length;
+  const start = undoLog.length;
   const newest = filter.count - 1;
   let position = <u32>hash;
   let homeless = fingerprintOf(hash);
   for (let step: u32 = 0; step < filter.maxIterations; step++) {
-    if (!journal.reserve(2 * ENTRY_BYTES)) return REFUSED_OUT_OF_MEMORY;
+    if (!undoLog.reserve(2 * ENTRY_BYTES)) return REFUSED_OUT_OF_MEMORY;
     insertion.steps += DISPLACEMENT_STEPS + filter.bucketSize;
     homeless = exchange(filter.bucketAt(newest, position) + (step % filter.bucketSize), homeless);
     position = otherPosition(position, homeless);
@@ -94,10 +94,10 @@ function displace(insertion: Insertion, hash: u64): i32 {
   return FULL;
 }
 
-/** Writes a slot, and returns its earlier content. Reserve the journal's entry first. */
+/** Writes a slot, and returns its earlier content. Reserve the undo log's entry first. */
 function exchange(slot: usize, fingerprint: u32): u32 {
   const earlier = load<u8>(slot);
-  const entry = journal.extend(ENTRY_BYTES);
+  const entry = undoLog.extend(ENTRY_BYTES);
   store<usize>(entry, slot);
   store<u8>(entry, earlier, 4);
   store<u8>(slot, fingerprint);
@@ -105,8 +105,8 @@ function exchange(slot: usize, fingerprint: u32): u32 {
 }
 
 function undoTo(length: u32): void {
-  while (journal.length > length) {
-    journal.length -= ENTRY_BYTES;
-    store<u8>(load<usize>(journal.end()), load<u8>(journal.end(), 4));
+  while (undoLog.length > length) {
+    undoLog.length -= ENTRY_BYTES;
+    store<u8>(load<usize>(undoLog.end()), load<u8>(undoLog.end(), 4));
   }
 }

@@ -1,14 +1,14 @@
 // A heap block with a reference count. A query that runs in steps shares the samples of a series this way, and a write
 // copies a shared block before it changes the block.
 //
-//   | references u32 | journal index u32 | … |
+//   | references u32 | undo log index u32 | … |
 import { alloc, free, sizeOf } from "../../heap/heap";
 
 @unmanaged
 export class Block {
   references: u32;
-  /** See `Journal.isNew`. */
-  journalIndex: u32;
+  /** See `UndoLog.isNew`. */
+  undoLogIndex: u32;
 
   /** Returns the address of a zeroed block with one reference, or 0 if out of memory. */
   static create(bytes: u32): usize {

@@ -2,13 +2,13 @@
 // writes the bucket's value to the destination when a later bucket opens. A change before the last sample computes
 // the affected buckets again, unless some of their samples may have expired (correction.ts).
 //
-// A function that returns false has run out of memory (journal.ts).
+// A function that returns false has run out of memory (undolog.ts).
 import { EVENT_MODIFIED, EVENT_TS_ADD_DEST } from "../../abi";
 import { recordOf } from "../../kinds/extended";
 import { SAMPLE_BYTES, Sample } from "./chunk";
 import { Correction } from "./correction";
 import { putSample, removeSamples } from "./edit";
-import { Journal } from "./journal";
+import { UndoLog } from "./undolog";
 import { destinationOf, removeRule, signalLinkedKey, sourceOf } from "./links";
 import { Reader } from "./reader";
 import { Samples } from "./samples";
@@ -44,7 +44,7 @@ export function applyRules(
       if (!removeRule(source, cell)) return false;
       continue;
     }
-    if (!Journal.saveOnce(rule, Rule.stateBytes())) return false;
+    if (!UndoLog.saveOnce(rule, Rule.stateBytes())) return false;
     signalLinkedKey(rule.key());
     const samples = source.samples;
     if (change == Change.Appended) {
@@ -141,7 +141,7 @@ function correct(samples: Samples, rule: Rule, destination: usize, time: u64, co
   if (known == null) return refresh(samples, rule, destination, time, time);
   const value = correction.applyToValue(rule.aggregator, known.value, isLast);
   if (rule.aggregator == Aggregator.CountNaN && value == 0) return erase(destination, start, start);
-  return putSample(series, start, value) && Journal.notify(EVENT_TS_ADD_DEST, destination);
+  return putSample(series, start, value) && UndoLog.notify(EVENT_TS_ADD_DEST, destination);
 }
 
 function addToOpenBucket(rule: Rule, sample: Sample): void {
@@ -226,12 +226,12 @@ function write(rule: Rule, summary: Summary, destination: usize, start: u64, nex
   if (next == null) rule.closedLineFrom = summary.lineFrom;
   if (start < series.samples.minTime()) return true;
   const value = summary.valueOf(rule.aggregator, rule.buckets().endOf(start), next);
-  return putSample(series, start, value) && Journal.notify(EVENT_TS_ADD_DEST, destination);
+  return putSample(series, start, value) && UndoLog.notify(EVENT_TS_ADD_DEST, destination);
 }
 
 function erase(destination: usize, from: u64, to: u64): bool {
   const series = recordOf<Series>(destination);
   const count = series.samples.count;
   if (!removeSamples(series, from, to)) return false;
-  return series.samples.count == count || Journal.notify(EVENT_MODIFIED, destination);
+  return series.samples.count == count || UndoLog.notify(EVENT_MODIFIED, destination);
 }

@@ -1,8 +1,8 @@
-// Changes the samples of one series, through the journal (journal.ts). A function that returns false has run out of
+// Changes the samples of one series, through the undo log (undolog.ts). A function that returns false has run out of
 // memory. Rules are applied one level higher (compaction.ts).
 import { noteChange } from "../../kinds/extended";
 import { Chunk, ROOM_BYTES } from "./chunk";
-import { Journal } from "./journal";
+import { UndoLog } from "./undolog";
 import { Reader } from "./reader";
 import { MAX_TIME, Samples } from "./samples";
 import { Series } from "./series";
@@ -55,7 +55,7 @@ export function removeSamples(series: Series, from: u64, to: u64): bool {
 }
 
 function beginEdit(series: Series): bool {
-  return unshare(series) && Journal.saveIn(series.samples, 0, offsetof<Samples>());
+  return unshare(series) && UndoLog.saveIn(series.samples, 0, offsetof<Samples>());
 }
 
 function limitOf(series: Series): u32 {
@@ -75,7 +75,7 @@ function writableChunk(series: Series, index: u32): Chunk | null {
   }
   const tail = <u32>offsetof<Chunk>() + (chunk.lastValueAt >> 3);
   const isSaved =
-    Journal.saveIn(chunk, 0, offsetof<Chunk>()) && Journal.saveIn(chunk, tail, chunk.neededBytes() - tail);
+    UndoLog.saveIn(chunk, 0, offsetof<Chunk>()) && UndoLog.saveIn(chunk, tail, chunk.neededBytes() - tail);
   return isSaved ? chunk : null;
 }
 
@@ -83,18 +83,18 @@ function writableChunk(series: Series, index: u32): Chunk | null {
 function withRoom(series: Series, chunk: Chunk): Chunk | null {
   const needed = chunk.neededBytes();
   const limit = limitOf(series);
-  const block = Journal.create(
+  const block = UndoLog.create(
     needed > limit ? needed + (needed >> 3) : min(2 * needed - offsetof<Chunk>(), limit),
   );
   if (block == 0) return null;
   chunk.copyTo(block, needed - ROOM_BYTES + 1);
-  return Journal.retire(chunk) ? changetype<Chunk>(block) : null;
+  return UndoLog.retire(chunk) ? changetype<Chunk>(block) : null;
 }
 
 /** Appends to a chunk that is in no list yet, or to a new one if `chunk` is null. Returns the chunk, or null. */
 function extend(series: Series, chunk: Chunk | null, time: u64, value: f64): Chunk | null {
   let target = chunk;
-  if (target == null) target = changetype<Chunk | null>(Journal.create(offsetof<Chunk>() + ROOM_BYTES));
+  if (target == null) target = changetype<Chunk | null>(UndoLog.create(offsetof<Chunk>() + ROOM_BYTES));
   else if (!target.hasRoom()) target = withRoom(series, target);
   if (target == null) return null;
   target.isPlain = series.isPlain;
@@ -150,18 +150,18 @@ function rewrite(series: Series, index: u32, from: u64, to: u64, isInserted: boo
       if ((chunk = extend(series, chunk, sample.time, sample.value)) == null) return false;
     }
   series.samples.count += <u64>chunk!.count - old.count;
-  if (!setChunk(series.samples, index, chunk!) || !Journal.retire(old)) return false;
+  if (!setChunk(series.samples, index, chunk!) || !UndoLog.retire(old)) return false;
   return firstHalf == null || insertChunk(series, index, firstHalf);
 }
 
 function setChunk(samples: Samples, index: u32, chunk: Chunk): bool {
-  if (!Journal.saveIn(samples, samples.cell(index) - samples.address(), sizeof<usize>())) return false;
+  if (!UndoLog.saveIn(samples, samples.cell(index) - samples.address(), sizeof<usize>())) return false;
   store<Chunk>(samples.cell(index), chunk);
   return true;
 }
 
 function insertChunk(series: Series, index: u32, chunk: Chunk): bool {
-  const isInPlace = index == series.samples.length || Journal.isNew(series.samples);
+  const isInPlace = index == series.samples.length || UndoLog.isNew(series.samples);
   if (!(isInPlace && series.samples.hasFreeCell()) && !renewList(series)) return false;
   const samples = series.samples;
   memory.copy(samples.cell(index + 1), samples.cell(index), (samples.length++ - index) << 2);
@@ -172,11 +172,11 @@ function insertChunk(series: Series, index: u32, chunk: Chunk): bool {
 function removeChunks(series: Series, index: u32, count: u32): bool {
   if (count == 0) return true;
   const later = series.samples.length - index - count;
-  if (index > 0 && later > 0 && !Journal.isNew(series.samples) && !renewList(series)) return false;
+  if (index > 0 && later > 0 && !UndoLog.isNew(series.samples) && !renewList(series)) return false;
   const samples = series.samples;
   for (let i = index; i < index + count; i++) {
     samples.count -= samples.chunk(i).count;
-    if (!Journal.retire(samples.chunk(i))) return false;
+    if (!UndoLog.retire(samples.chunk(i))) return false;
   }
   if (index == 0) samples.first += count;
   else memory.copy(samples.cell(index), samples.cell(index + count), later << 2);
@@ -184,12 +184,12 @@ function removeChunks(series: Series, index: u32, count: u32): bool {
   return true;
 }
 
-/** Moves the list to a new block with free cells. The cells of a new block can shift without the journal. */
+/** Moves the list to a new block with free cells. The cells of a new block can shift without the undo log. */
 function renewList(series: Series): bool {
   const old = series.samples;
-  const block = Journal.create(Samples.bytesFor(old.length + (old.length >> 1) + 2));
+  const block = UndoLog.create(Samples.bytesFor(old.length + (old.length >> 1) + 2));
   const field = changetype<usize>(series) + offsetof<Series>("samples");
-  if (block == 0 || !Journal.save(field, sizeof<usize>())) return false;
+  if (block == 0 || !UndoLog.save(field, sizeof<usize>())) return false;
   series.samples = old.moveTo(block);
-  return Journal.retire(old);
+  return UndoLog.retire(old);
 }

@@ -2,7 +2,7 @@
 // the rule counts only while both keys exist and name each other. Deleting a key therefore changes no other key, and
 // a migration or a restore can bring the two keys one at a time.
 //
-// A function that returns false has run out of memory (journal.ts).
+// A function that returns false has run out of memory (undolog.ts).
 import { EVENT_MODIFIED, STATE_DB, STATE_PINS_DATABASES } from "../../abi";
 import { slotOf } from "../../base/crc16";
 import { isReplayed } from "../../base/replay";
@@ -10,7 +10,7 @@ import { Events } from "../../keyspace/events";
 import { lookupPeek, lookupWrite } from "../../keyspace/expiry";
 import { noteChange, recordOf } from "../../kinds/extended";
 import { Head, Text } from "./head";
-import { Journal } from "./journal";
+import { UndoLog } from "./undolog";
 import { Rule, Series, Source } from "./series";
 
 let areSlotsBound: bool = false;
@@ -87,19 +87,19 @@ export function pruneRules(source: Series): bool {
 /** @param cell the address of the pointer to the rule */
 export function removeRule(source: Series, cell: usize): bool {
   const rule = load<Rule>(cell);
-  return setCell(source, cell, changetype<usize>(rule.next)) && Journal.retire(rule);
+  return setCell(source, cell, changetype<usize>(rule.next)) && UndoLog.retire(rule);
 }
 
 /** Returns a new rule that is in no list, or null. */
 export function createRule(destination: Text): Rule | null {
-  const block = Journal.create(Rule.bytesFor(destination.length));
+  const block = UndoLog.create(Rule.bytesFor(destination.length));
   return block == 0 ? null : Rule.init(block, destination.ptr(), destination.length);
 }
 
 /** Changes a pointer of a series or of one of its rules. */
 export function setCell(series: Series, cell: usize, block: usize): bool {
   noteChange(series);
-  if (!Journal.save(cell, sizeof<usize>())) return false;
+  if (!UndoLog.save(cell, sizeof<usize>())) return false;
   store<usize>(cell, block);
   return true;
 }
@@ -108,12 +108,12 @@ export function setCell(series: Series, cell: usize, block: usize): bool {
 export function setSource(destination: Series, key: Text | null): bool {
   let block: usize = 0;
   if (key != null) {
-    if ((block = Journal.create(Source.bytesFor(key.length))) == 0) return false;
+    if ((block = UndoLog.create(Source.bytesFor(key.length))) == 0) return false;
     Source.init(block, key.ptr(), key.length);
   }
   const old = destination.source;
   const cell = changetype<usize>(destination) + offsetof<Series>("source");
-  return setCell(destination, cell, block) && (old == null || Journal.retire(old));
+  return setCell(destination, cell, block) && (old == null || UndoLog.retire(old));
 }
 
 /**
@@ -142,5 +142,5 @@ export function relink(series: Series, head: Head): bool {
   const rule = createRule(key);
   if (rule == null) return false;
   old.copyTo(rule.address(), Rule.stateBytes());
-  return setCell(source, cell, rule.address()) && Journal.retire(old);
+  return setCell(source, cell, rule.address()) && UndoLog.retire(old);
 }

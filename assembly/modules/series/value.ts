@@ -9,7 +9,7 @@ import { Block } from "./block";
 import { Chunk, ROOM_BYTES, SAMPLE_BYTES } from "./chunk";
 import { Cursor, RDB_VERSION, Section, Setting } from "./form";
 import { Head } from "./head";
-import { Journal } from "./journal";
+import { UndoLog } from "./undolog";
 import { relink, signalLinkedKey } from "./links";
 import { loadField } from "./load";
 import { Reader } from "./reader";
@@ -78,7 +78,7 @@ export class SeriesValue extends Series {
   }
 
   settleKey(isDone: bool): void {
-    Journal.end(isDone);
+    UndoLog.end(isDone);
     const head = preparedHead;
     preparedHead = null;
     if (head == null) return;

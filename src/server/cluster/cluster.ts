@@ -52,7 +52,7 @@ import { SlotRouting, type SlotRoutingParts } from "./slot-routing.ts";
 import { pinnedRequestObstacle } from "./pinned-requests.ts";
 import type { ImportProgress } from "../../cluster/slot-table.ts";
 import type { BoundConnections } from "./bound/connections.ts";
-import type { Journals } from "./bound/journals.ts";
+import type { ReplayBuffers } from "./bound/replay-buffers.ts";
 
 const STAYS_SOLO =
   "This node has keys from solo mode, and stays solo although 'cluster-enabled yes' is set. It will reply CLUSTERDOWN " +
@@ -61,7 +61,7 @@ const STAYS_SOLO =
 interface ClusterParts extends SlotRoutingParts {
   readonly acl: Pick<NodeAccessControl, "users" | "usersChanged">;
   readonly bindings: BoundConnections;
-  readonly journals: Journals;
+  readonly replayBuffers: ReplayBuffers;
   readonly backlog: Backlog;
   readonly tls: NodeTls;
   readonly directory: string;
@@ -348,9 +348,9 @@ export class Cluster implements ClusterApi, NeededFiles {
     if (request.type === "setSlot" && request.to === "node" && this.state.slots.importing.has(request.slot))
       this.parts.persistence.requestSave();
     const { answer, effects } = this.#machine.ask(request, steadyMs());
-    if (request.type === "publish" && this.parts.journals.isActive) {
+    if (request.type === "publish" && this.parts.replayBuffers.isActive) {
       const { stream, publishedCount } = this.state.handovers;
-      this.parts.journals.onMessage(request, this.id, { stream: stream!, number: publishedCount });
+      this.parts.replayBuffers.onMessage(request, this.id, { stream: stream!, number: publishedCount });
     }
     const error = this.bus.perform(effects);
     if (error !== undefined) return saveFailedError(error);
@@ -450,7 +450,7 @@ export class Cluster implements ClusterApi, NeededFiles {
 
   #beforeTick(): ReplicationFacts {
     if (!this.state.solo) this.#endSoloExemption();
-    this.parts.journals.expire();
+    this.parts.replayBuffers.expire();
     if (!this.state.ok) this.parts.bindings.update(); // no effect reports that the majority is lost too
     this.parts.soloDatabases.meetWaitingPeers(({ ip, port, busPort }) =>
       this.ask({ type: "meet", ip, port, busPort }),

@@ -17,11 +17,11 @@ import type { Pauses } from "../writes/pauses.ts";
 import type { ClusterView, SlotEffects } from "./slot-effects.ts";
 import type { SoloDatabases } from "./solo-databases.ts";
 import type { BoundConnections } from "./bound/connections.ts";
-import type { Journals } from "./bound/journals.ts";
+import type { ReplayBuffers } from "./bound/replay-buffers.ts";
 
 interface EffectParts {
   readonly bindings: BoundConnections;
-  readonly journals: Journals;
+  readonly replayBuffers: ReplayBuffers;
   readonly cron: Cron;
   readonly databases: NodeDatabases;
   readonly frame: ExecutionFrame;
@@ -49,7 +49,8 @@ export class ClusterEffects {
   constructor(private readonly parts: EffectParts) {}
 
   execute(effect: Exclude<NodeEffect, { type: "resolve" }>, cluster: ClusterView): void {
-    const { cron, databases, frame, journals, log, pauses, pubsub, replication, slotEffects } = this.parts;
+    const { cron, databases, frame, replayBuffers, log, pauses, pubsub, replication, slotEffects } =
+      this.parts;
     // A ticket must precede the replies and invalidations that a lost slot causes.
     if (OWNERSHIP_EFFECTS.has(effect.type)) this.parts.bindings.update();
     switch (effect.type) {
@@ -87,10 +88,10 @@ export class ClusterEffects {
       case "resumeWrites":
         return pauses.end("failover");
       case "deliver":
-        if (journals.isActive) journals.onMessage(effect, effect.publisher, effect.position);
+        if (replayBuffers.isActive) replayBuffers.onMessage(effect, effect.publisher, effect.position);
         return pubsub.publishFromPeer(effect, effect.position);
       case "handoverStarted":
-        return journals.onHandoverStarted(effect.handover, effect.databases);
+        return replayBuffers.onHandoverStarted(effect.handover, effect.databases);
       case "handoverEnded":
         return this.parts.bindings.onHandoverEnded(effect.id, effect.database, effect.isTaken);
       case "handoverReported":

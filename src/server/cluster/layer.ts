@@ -19,7 +19,7 @@ import { SoloDatabases } from "./solo-databases.ts";
 import { ConfigError } from "../../config/kinds.ts";
 import type { AccessLayer } from "../access/layer.ts";
 import { BoundConnections } from "./bound/connections.ts";
-import { Journals } from "./bound/journals.ts";
+import { ReplayBuffers } from "./bound/replay-buffers.ts";
 import { BoundPipelines } from "./bound/pipelines.ts";
 import { SubscriberGate } from "./bound/subscriber-gate.ts";
 
@@ -37,7 +37,7 @@ interface LowerLayers {
 
 export interface ClusterLayer {
   readonly bindings: BoundConnections;
-  readonly journals: Journals;
+  readonly replayBuffers: ReplayBuffers;
   /** Undefined when cluster mode is off. */
   readonly cluster: Cluster | undefined;
   readonly disownedKeys: SlotKeyInvalidator;
@@ -58,7 +58,7 @@ export function createCluster(lower: LowerLayers): ClusterLayer {
   const { exportTracker, importStaging, migration, slotDeletions, slotMigrations } = lower.migration;
   const { master, state } = replication;
 
-  const { bindings, journals } = createBindings(lower);
+  const { bindings, replayBuffers } = createBindings(lower);
   const disownedKeys = new SlotKeyInvalidator({ keys, memory }, feed);
   const slotStats = new NodeSlotStats({ blockedClients, cron, keys, reply });
   const slotEffects = new SlotEffects({
@@ -92,7 +92,7 @@ export function createCluster(lower: LowerLayers): ClusterLayer {
   });
   const effects = new ClusterEffects({
     bindings,
-    journals,
+    replayBuffers,
     cron,
     databases,
     frame,
@@ -111,7 +111,7 @@ export function createCluster(lower: LowerLayers): ClusterLayer {
     new Cluster({
       acl: lower.access.acl,
       bindings,
-      journals,
+      replayBuffers,
       backlog,
       config,
       directory,
@@ -165,17 +165,17 @@ export function createCluster(lower: LowerLayers): ClusterLayer {
   links.connect(aof, "bus", cluster?.bus);
   links.connect(state, "cluster", cluster);
   links.connect(slotMigrations, "cluster", cluster);
-  return { bindings, cluster, disownedKeys, journals, slotStats, soloDatabases };
+  return { bindings, cluster, disownedKeys, replayBuffers, slotStats, soloDatabases };
 }
 
-function createBindings(lower: LowerLayers): { bindings: BoundConnections; journals: Journals } {
+function createBindings(lower: LowerLayers): { bindings: BoundConnections; replayBuffers: ReplayBuffers } {
   const { conditions, config, gates, links, table } = lower.base;
   const { clients } = lower.connections;
   const { acl } = lower.access;
   const { blockedClients, notifications, pubsub, tracking } = lower.pubsub;
   const { admission, longScripts, router, transactions } = lower.execution;
 
-  const journals = new Journals(lower.writes.feed, notifications);
+  const replayBuffers = new ReplayBuffers(lower.writes.feed, notifications);
   const subscriberGate = new SubscriberGate(gates, table);
   const pipelines = new BoundPipelines({ conditions, pubsub, router, table });
   const bindings = new BoundConnections({
@@ -183,7 +183,7 @@ function createBindings(lower: LowerLayers): { bindings: BoundConnections; journ
     blockedClients,
     clients,
     config,
-    journals,
+    replayBuffers,
     pipelines,
     pubsub,
     subscriberGate,
@@ -193,12 +193,12 @@ function createBindings(lower: LowerLayers): { bindings: BoundConnections; journ
   });
 
   notifications.published.on((database, channel, payload) =>
-    journals.onNotification(database, channel, payload),
+    replayBuffers.onNotification(database, channel, payload),
   );
   clients.clientClosed.on((client) => bindings.onClientClosed(client));
   longScripts.suspended.on((client, busy) => pipelines.onScriptSuspended(client, busy));
-  transactions.replacing.on((database) => journals.onReplaced(database));
+  transactions.replacing.on((database) => replayBuffers.onReplaced(database));
   links.connect(admission, "subscribers", subscriberGate);
   links.declare(bindings, "cluster");
-  return { bindings, journals };
+  return { bindings, replayBuffers };
 }

@@ -123,7 +123,7 @@ function insert(request: Request, slot: u32, target: Target): i32 {
   return status;
 }
 
-/** The removed item stays in the document's block until the journal is finished. */
+/** The removed item stays in the document's block until the undo log is finished. */
 function pop(request: Request, slot: u32, _target: Target): i32 {
   const document = request.document;
   const count = countAt(document, slot);

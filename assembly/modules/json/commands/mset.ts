@@ -29,7 +29,7 @@ class Triple extends Document {
   changes: u32;
   /** The path has no match. The range has its parent, if that exists. */
   isNewMember: bool;
-  /** This triple has added the key to the keyspace, which the journal cannot undo. */
+  /** This triple has added the key to the keyspace, which the undo log cannot undo. */
   isCreator: bool;
 }
 

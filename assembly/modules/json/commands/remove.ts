@@ -5,7 +5,7 @@ import { Args } from "../../../wire/args";
 import { replyInteger } from "../../../wire/reply";
 import { markItem, sweepItems } from "../edit/arrays";
 import { clearContainer } from "../edit/containers";
-import { Journal } from "../edit/journal";
+import { UndoLog } from "../edit/undolog";
 import { removeMember } from "../edit/objects";
 import { setValue } from "../edit/values";
 import { Cell, Cells, NO_CELL, TAG_SMALL_INTEGER } from "../tree/cell";
@@ -25,7 +25,7 @@ export function jsonDel(): i32 {
     const isWhole = request.isRoot();
     if (request.hasKey && isWhole) request.changes++;
     else if (request.hasKey) status = deleteMatches(request);
-    if (Journal.finish(status) != 0) return status;
+    if (UndoLog.finish(status) != 0) return status;
     if (request.changes > 0 && (isWhole || !isClearable(request.document, request.document.root())))
       assert(deleteKey(Args.ptr(1), Args.length(1)));
     replyInteger(request.changes);

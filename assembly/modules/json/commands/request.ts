@@ -9,7 +9,7 @@ import { noteChange, recordOf } from "../../../kinds/extended";
 import { Args } from "../../../wire/args";
 import { refuse } from "../../../wire/refusal";
 import { MAX_LINE_BYTES, Reply } from "../../../wire/reply";
-import { Journal } from "../edit/journal";
+import { UndoLog } from "../edit/undolog";
 import { compilePath, isLegacyPath, isRootPath } from "../path/compile";
 import { releasePaths } from "../path/evaluate";
 import { LEGACY_ROOT_PATH, PathId } from "../path/program";
@@ -60,7 +60,7 @@ export class Request {
     const status = this.openForCheck(keyIndex);
     if (!this.hasKey) return status;
     noteChange(this.document);
-    return Journal.track(this.document);
+    return UndoLog.track(this.document);
   }
 
   /** Takes the path from an argument, if the request has that argument. */
@@ -112,7 +112,7 @@ export function run(body: Body, event: u32 = 0, option: u32 = 0): i32 {
   REQUEST.changes = 0;
   REQUEST.option = option;
   REQUEST.setPath(2);
-  const status = Journal.finish(body(REQUEST));
+  const status = UndoLog.finish(body(REQUEST));
   OPERAND.close();
   Targets.clear();
   releasePaths();

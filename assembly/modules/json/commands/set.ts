@@ -99,7 +99,7 @@ function add(request: Request, path: PathId): i32 {
   return status != 0 ? status : addLastMember(request, path);
 }
 
-/** Nothing may fail after this function, because the journal cannot remove the key. */
+/** Nothing may fail after this function, because the undo log cannot remove the key. */
 function create(request: Request): i32 {
   return request.isRoot() ? createKey(request, 1, request.operand) : refuseNewKeyBelowRoot();
 }

@@ -6,7 +6,7 @@ import { dispose } from "../../../keyspace/lazyfree";
 import { recordOf } from "../../../kinds/extended";
 import { Args } from "../../../wire/args";
 import { refuse } from "../../../wire/refusal";
-import { Journal } from "../edit/journal";
+import { UndoLog } from "../edit/undolog";
 import { addMember } from "../edit/objects";
 import { setValue } from "../edit/values";
 import { findParent } from "../path/evaluate";
@@ -39,7 +39,7 @@ export function createKey(request: Request, index: u32, value: Document): i32 {
 export function replaceRoot(request: Request, value: Document): i32 {
   request.changes++;
   shrinkToFit(value);
-  return Journal.swap(request.document, value);
+  return UndoLog.swap(request.document, value);
 }
 
 /** Replaces the matches with the operand. */

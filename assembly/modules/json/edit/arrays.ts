@@ -5,7 +5,7 @@ import { Document } from "../tree/document";
 import { Measure, DELIMITER_BYTES } from "../tree/measure";
 import { ArrayNode, Container } from "../tree/nodes";
 import { growContainer, setCount } from "./containers";
-import { Journal } from "./journal";
+import { UndoLog } from "./undolog";
 import { discard, makeRoom } from "./values";
 
 /** Inserts all items of the array `items` before `index`, which is at most the length. */
@@ -29,7 +29,7 @@ export function insertItems(
   const at = ArrayNode.itemAt(array, index);
   const tailBytes = (count - index) * CELL_BYTES;
   // The spare cells are saved too, because an earlier edit of the command may have removed items from them.
-  status = Journal.save(document, at, tailBytes + added * CELL_BYTES);
+  status = UndoLog.save(document, at, tailBytes + added * CELL_BYTES);
   if (status != 0) return status;
   memory.copy(at + added * CELL_BYTES, at, tailBytes);
   for (let i: u32 = 0; i < added; i++)
@@ -44,7 +44,7 @@ export function removeItems(document: Document, slot: u32, index: u32, removed: 
   const count = Container.count(array);
   const at = ArrayNode.itemAt(array, index);
   const tailBytes = (count - index - removed) * CELL_BYTES;
-  const status = Journal.save(document, at, tailBytes);
+  const status = UndoLog.save(document, at, tailBytes);
   if (status != 0) return status;
   for (let i: u32 = 0; i < removed; i++) discard(document, ArrayNode.item(array, index + i));
   memory.copy(at, at + removed * CELL_BYTES, tailBytes);
@@ -57,7 +57,7 @@ export function removeItems(document: Document, slot: u32, index: u32, removed: 
  */
 export function markItem(document: Document, itemSlot: u32): i32 {
   discard(document, document.cellAt(itemSlot));
-  return Journal.store(document, document.block + itemSlot, NO_CELL);
+  return UndoLog.store(document, document.block + itemSlot, NO_CELL);
 }
 
 /** Removes the marked items of an array, of which `index` is the first. Does nothing if that is done already. */
@@ -65,7 +65,7 @@ export function sweepItems(document: Document, cell: Cell, index: u32): i32 {
   const array = document.node(cell);
   const count = Container.count(array);
   if (index >= count || ArrayNode.item(array, index) != NO_CELL) return 0;
-  const status = Journal.save(document, ArrayNode.itemAt(array, index), (count - index) * CELL_BYTES);
+  const status = UndoLog.save(document, ArrayNode.itemAt(array, index), (count - index) * CELL_BYTES);
   if (status != 0) return status;
   let kept = index;
   for (let i = index; i < count; i++) {

@@ -4,7 +4,7 @@ import { Document, MAX_BLOCK_BYTES } from "../tree/document";
 import { Measure, DELIMITER_BYTES } from "../tree/measure";
 import { Index } from "../tree/members";
 import { Container } from "../tree/nodes";
-import { Journal } from "./journal";
+import { UndoLog } from "./undolog";
 import { makeRoom } from "./values";
 
 /** Makes room for `added` more items. If the container gets a new node, the slots of its items change. */
@@ -26,12 +26,12 @@ export function growContainer(document: Document, slot: u32, added: u32): i32 {
   memory.copy(items, Container.items(document.node(old)), count * Container.itemBytes(tag));
   if (Cells.isObject(old)) Index.build(document, document.node(grown));
   document.garbageBytes += Container.sizeFor(tag, oldCapacity);
-  return Journal.store(document, document.block + slot, grown);
+  return UndoLog.store(document, document.block + slot, grown);
 }
 
 export function setCount(document: Document, node: usize, count: u32): i32 {
   const capacity = Container.capacity(node);
-  const status = Journal.save(document, node, Container.headBytes(capacity));
+  const status = UndoLog.save(document, node, Container.headBytes(capacity));
   if (status == 0) Container.init(node, count, capacity);
   return status;
 }
@@ -39,7 +39,7 @@ export function setCount(document: Document, node: usize, count: u32): i32 {
 /** Removes all items or members. Needs no room in the document. */
 export function clearContainer(document: Document, slot: u32): i32 {
   const node = document.node(document.cellAt(slot));
-  const status = Journal.save(document, node, Container.headBytes(0));
+  const status = UndoLog.save(document, node, Container.headBytes(0));
   if (status != 0) return status;
   const measure = Measure.of(document, document.cellAt(slot));
   document.garbageBytes += measure.nodeBytes - Container.headBytes(0);

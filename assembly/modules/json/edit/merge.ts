@@ -5,7 +5,7 @@ import { Document } from "../tree/document";
 import { DELIMITER_BYTES } from "../tree/measure";
 import { Index, NOT_FOUND, findMember } from "../tree/members";
 import { Container, ObjectNode, StringNode } from "../tree/nodes";
-import { Journal } from "./journal";
+import { UndoLog } from "./undolog";
 import { addMember, removeMember } from "./objects";
 import { discard, makeRoom, setValue } from "./values";
 
@@ -62,5 +62,5 @@ function setEmptyObject(document: Document, slot: u32, depth: u32, capacity: u32
   const object = document.append(TAG_OBJECT, size);
   Container.init(document.node(object), 0, capacity);
   Index.build(document, document.node(object));
-  return Journal.store(document, document.block + slot, object);
+  return UndoLog.store(document, document.block + slot, object);
 }

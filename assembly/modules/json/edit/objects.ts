@@ -7,7 +7,7 @@ import { Index } from "../tree/members";
 import { Container, MEMBER_BYTES, ObjectNode, StringNode } from "../tree/nodes";
 import { addString, escapeBytes } from "../tree/scalars";
 import { growContainer, setCount } from "./containers";
-import { Journal } from "./journal";
+import { UndoLog } from "./undolog";
 import { discard, makeRoom } from "./values";
 
 /** A colon and a comma. */
@@ -36,12 +36,12 @@ export function addMember(
   if (status != 0) return status;
   const object = document.node(document.cellAt(slot));
   const position = Container.count(object);
-  status = Journal.save(document, ObjectNode.memberAt(object, position), MEMBER_BYTES);
+  status = UndoLog.save(document, ObjectNode.memberAt(object, position), MEMBER_BYTES);
   if (status != 0) return status;
   store<Cell>(ObjectNode.memberAt(object, position), addString(document, key, keyLength));
   store<Cell>(ObjectNode.valueAt(object, position), copyValue(document, source, value));
   if (Index.exists(object))
-    status = Journal.store(document, Index.findAt(document, object, position), position + 1);
+    status = UndoLog.store(document, Index.findAt(document, object, position), position + 1);
   return status != 0 ? status : setCount(document, object, position + 1);
 }
 
@@ -49,11 +49,11 @@ export function addMember(
 export function removeMember(document: Document, slot: u32, position: u32): i32 {
   const object = document.node(document.cellAt(slot));
   const last = Container.count(object) - 1;
-  let status = Journal.save(document, ObjectNode.memberAt(object, position), MEMBER_BYTES);
+  let status = UndoLog.save(document, ObjectNode.memberAt(object, position), MEMBER_BYTES);
   if (status == 0 && Index.exists(object)) {
     status = emptyBucket(document, object, Index.findAt(document, object, position));
     if (status == 0 && position != last)
-      status = Journal.store(document, Index.findAt(document, object, last), position + 1);
+      status = UndoLog.store(document, Index.findAt(document, object, last), position + 1);
   }
   if (status != 0) return status;
   discard(document, ObjectNode.key(object, position));
@@ -72,9 +72,9 @@ function emptyBucket(document: Document, object: usize, bucket: usize): i32 {
     const home = Index.home(object, StringNode.bytes(key), StringNode.length(key));
     const isHomeAfterHole = hole < at ? hole < home && home <= at : hole < home || home <= at;
     if (isHomeAfterHole) continue;
-    const status = Journal.store(document, hole, load<u32>(at));
+    const status = UndoLog.store(document, hole, load<u32>(at));
     if (status != 0) return status;
     hole = at;
   }
-  return Journal.store(document, hole, 0);
+  return UndoLog.store(document, hole, 0);
 }

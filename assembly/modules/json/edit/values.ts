@@ -1,5 +1,5 @@
-// Replaces values in a document. Like all edits, each function needs a tracked document (journal.ts), and returns
-// 0 or a refusal. After a refusal, the document is valid only once `Journal.finish` has undone the edits.
+// Replaces values in a document. Like all edits, each function needs a tracked document (undolog.ts), and returns
+// 0 or a refusal. After a refusal, the document is valid only once `UndoLog.finish` has undone the edits.
 //
 // `slot` is the offset of the edited value's cell in the document's block (tree/document.ts), and `depth` is the
 // number of containers around it. A new value is a cell of another document, `source`.
@@ -12,7 +12,7 @@ import { copyValue } from "../tree/copy";
 import { Document } from "../tree/document";
 import { Measure, scalarNodeBytes, DELIMITER_BYTES } from "../tree/measure";
 import { StringNode } from "../tree/nodes";
-import { Journal } from "./journal";
+import { UndoLog } from "./undolog";
 
 /** Checks the limits for new content, and reserves `nodeBytes`. */
 export function makeRoom(document: Document, nodeBytes: u32, textBytes: u32, depth: u32): i32 {
@@ -44,8 +44,8 @@ export function setValue(document: Document, slot: u32, depth: u32, source: Docu
     bytes <= scalarNodeBytes(document, old);
   let status = makeRoom(document, isInPlace ? 0 : bytes, measure.textBytes, depth + measure.depth);
   if (status != 0) return status;
-  if (!isInPlace) return Journal.store(document, document.block + slot, copyValue(document, source, cell));
-  status = Journal.save(document, document.node(old), bytes);
+  if (!isInPlace) return UndoLog.store(document, document.block + slot, copyValue(document, source, cell));
+  status = UndoLog.save(document, document.node(old), bytes);
   if (status != 0) return status;
   Bytes.copy(document.node(old), source.node(cell), bytes);
   document.garbageBytes -= bytes;
@@ -67,8 +67,8 @@ export function appendString(document: Document, slot: u32, source: Document, su
   const head = document.node(old);
   const joined = isInPlace ? old : document.append(TAG_STRING, addedBytes);
   status = isInPlace
-    ? Journal.save(document, head, StringNode.headBytes(length))
-    : Journal.store(document, document.block + slot, joined);
+    ? UndoLog.save(document, head, StringNode.headBytes(length))
+    : UndoLog.store(document, document.block + slot, joined);
   if (status != 0) return status;
   const hasEscapes = StringNode.hasEscapes(head) || StringNode.hasEscapes(tail);
   const bytes = StringNode.initPadded(document.node(joined), length, hasEscapes);

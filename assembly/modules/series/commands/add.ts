@@ -1,5 +1,5 @@
 // TS.ADD, TS.MADD, TS.INCRBY, TS.DECRBY and TS.DEL. A command changes all series and their destinations, or none
-// (journal.ts). If the key is missing, the command's handler creates the series and runs the command again.
+// (undolog.ts). If the key is missing, the command's handler creates the series and runs the command again.
 import {
   EVENT_TS_ADD,
   EVENT_TS_DECRBY,
@@ -25,7 +25,7 @@ import { Change, applyRules } from "../compaction";
 import { Correction } from "../correction";
 import { putSample, removeSamples } from "../edit";
 import { canPutExactly, canRemoveExactly, canReopenExactly, canRestartExactly } from "../exactness";
-import { Journal } from "../journal";
+import { UndoLog } from "../undolog";
 import { destinationOf, hasCrossSlotRule, sourceOf } from "../links";
 import { NO_BUCKET, Policy, Series } from "../series";
 import {
@@ -119,7 +119,7 @@ function increment(sign: f64, event: u32): i32 {
 function addOne(entry: usize, policy: Policy, event: u32, status: i32): i32 {
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const outcome = add(entry, policy, event);
-  Journal.end(outcome == Outcome.Stored);
+  UndoLog.end(outcome == Outcome.Stored);
   if (outcome == Outcome.OutOfMemory) return REFUSED_OUT_OF_MEMORY;
   if (outcome > Outcome.OutOfMemory) return refuse(errorOf(outcome));
   replyInteger(PARSED.time);
@@ -143,7 +143,7 @@ export function tsMadd(): i32 {
   if (isDone && isRewritten)
     for (let i: u32 = 0; i < count; i++) recordSample(load<u32>(STORED.start + (i << 2)));
   STORED.clear();
-  if (Journal.end(isDone)) return isRewritten ? RECORDED | count : count;
+  if (UndoLog.end(isDone)) return isRewritten ? RECORDED | count : count;
   Reply.truncate(replyAt);
   return REFUSED_OUT_OF_MEMORY;
 }
@@ -197,7 +197,7 @@ function add(entry: usize, given: Policy, event: u32): Outcome {
     from = time;
   }
   const isStored = putSample(series, time, value) && applyRules(series, change, from, time, correction);
-  return isStored && Journal.notify(event, entry) ? Outcome.Stored : Outcome.OutOfMemory;
+  return isStored && UndoLog.notify(event, entry) ? Outcome.Stored : Outcome.OutOfMemory;
 }
 
 /** A destination ignores nothing, as in Redis. */
@@ -242,12 +242,12 @@ export function tsDel(): i32 {
   let isDone = removeSamples(series, from, end);
   const removed = count - series.samples.count;
   if (isDone && removed > 0 && !isReplayed() && !(isExact && canReopenExactly(series))) {
-    Journal.end(false);
+    UndoLog.end(false);
     return refuse(EXPIRED_BUCKET);
   }
   if (isDone && removed > 0)
-    isDone = applyRules(series, Change.Other, from, end) && Journal.notify(EVENT_TS_DEL, entry);
-  Journal.end(isDone && removed > 0);
+    isDone = applyRules(series, Change.Other, from, end) && UndoLog.notify(EVENT_TS_DEL, entry);
+  UndoLog.end(isDone && removed > 0);
   if (!isDone) return REFUSED_OUT_OF_MEMORY;
   if (removed == 0) Events.signal(EVENT_TS_DEL, Args.ptr(1), Args.length(1));
   replyInteger(removed);

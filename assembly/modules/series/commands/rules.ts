@@ -5,7 +5,7 @@ import { isReplayed } from "../../../base/replay";
 import { recordOf } from "../../../kinds/extended";
 import { Cause, refuse } from "../../../wire/refusal";
 import { Text } from "../head";
-import { Journal } from "../journal";
+import { UndoLog } from "../undolog";
 import {
   createRule,
   destinationOf,
@@ -38,7 +38,7 @@ export function seriesLink(from: usize, to: usize, aggregator: Aggregator, size:
     setCell(source, source.cellOfRule(rule.key()), rule.address()) &&
     setSource(source, null) &&
     setSource(destination, source.head.key());
-  return Journal.end(isLinked) ? 1 : status || REFUSED_OUT_OF_MEMORY;
+  return UndoLog.end(isLinked) ? 1 : status || REFUSED_OUT_OF_MEMORY;
 }
 
 function checkLink(source: Series, destination: Series): i32 {
@@ -60,5 +60,5 @@ export function seriesUnlink(from: usize, key: usize): i32 {
     return refuse("ERR TSDB: compaction rule does not exist");
   const destination = Series.of(destinationOf(source, rule, true));
   const isRemoved = removeRule(source, cell) && (destination == null || setSource(destination, null));
-  return Journal.end(isRemoved) ? 1 : REFUSED_OUT_OF_MEMORY;
+  return UndoLog.end(isRemoved) ? 1 : REFUSED_OUT_OF_MEMORY;
 }

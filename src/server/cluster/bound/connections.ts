@@ -23,8 +23,8 @@ import type { NodeTransactions } from "../../execution/transactions.ts";
 import type { BlockedClients } from "../../pubsub/blocked-clients.ts";
 import { bulk, encodeMessage, type NodePubSub } from "../../pubsub/pubsub.ts";
 import type { KeyTracking } from "../../pubsub/tracking.ts";
-import type { Transfer } from "./journal.ts";
-import type { Journals } from "./journals.ts";
+import type { Transfer } from "./replay-buffer.ts";
+import type { ReplayBuffers } from "./replay-buffers.ts";
 import { type BoundPipelines, NOT_BOUND } from "./pipelines.ts";
 import { ProxyRelay } from "./relay.ts";
 import type { SubscriberGate } from "./subscriber-gate.ts";
@@ -42,7 +42,7 @@ interface BoundParts {
   readonly blockedClients: BlockedClients;
   readonly clients: Clients;
   readonly config: Config;
-  readonly journals: Journals;
+  readonly replayBuffers: ReplayBuffers;
   readonly pipelines: BoundPipelines;
   readonly pubsub: NodePubSub;
   readonly subscriberGate: SubscriberGate;
@@ -151,7 +151,7 @@ export class BoundConnections implements Bindings {
       positions: streamPositions(state),
     };
     outgoing.delete(database);
-    this.parts.journals.onDatabaseLost(database, transfer);
+    this.parts.replayBuffers.onDatabaseLost(database, transfer);
     this.parts.subscriberGate.open(database);
     this.#relay.onLost(database);
     const bound = [...this.parts.clients.bound].filter(({ boundDatabase }) => boundDatabase === database);
@@ -169,16 +169,16 @@ export class BoundConnections implements Bindings {
   }
 
   onHandoverEnded(id: string, database: number, isTaken: boolean): void {
-    const { journals, subscriberGate } = this.parts;
-    journals.onHandoverEnded(id, database, isTaken);
-    const handover = journals.find(id, database)?.handover;
+    const { replayBuffers, subscriberGate } = this.parts;
+    replayBuffers.onHandoverEnded(id, database, isTaken);
+    const handover = replayBuffers.find(id, database)?.handover;
     // A source that has sent no marker sends no report either.
     if (handover?.askedAtMs.has(handover.source) === true && !handover.awaitedHere.has(handover.source))
       subscriberGate.close(database, id);
   }
 
   onHandoverReported({ id, database, subscriberCount, terms }: HandoverReport): void {
-    if (this.parts.journals.find(id, database)?.phase !== "owning") return;
+    if (this.parts.replayBuffers.find(id, database)?.phase !== "owning") return;
     this.#terms.set(database, [...this.#openTerm(database), ...terms].slice(0, MAX_TERMS));
     this.parts.subscriberGate.onReported(database, id, subscriberCount);
   }
@@ -250,7 +250,7 @@ export class BoundConnections implements Bindings {
   }
 
   resume(caller: Client, text: string, reply: Reply): void {
-    const { journals, pubsub, transactions } = this.parts;
+    const { replayBuffers, pubsub, transactions } = this.parts;
     const client = connectionOf(caller);
     const database = client.boundDatabase;
     // The permissions are those of the selected database.
@@ -263,14 +263,16 @@ export class BoundConnections implements Bindings {
     if (isSubscriber) this.parts.subscriberGate.onResuming(database, ticket.handover);
     for (const [kind, name] of subscriptions) this.#authorize(client, SUBSCRIBE_COMMANDS[kind], name);
     for (const [key] of watches ?? []) this.#authorize(client, "watch", key);
-    const journal = journals.find(ticket.handover, database);
-    if (isSubscriber && journal === undefined)
-      throw cannotResume("this node has no journal of the transfer, which was unplanned or too long ago");
+    const replayBuffer = replayBuffers.find(ticket.handover, database);
+    if (isSubscriber && replayBuffer === undefined)
+      throw cannotResume(
+        "this node has no replay buffer of the transfer, which was unplanned or too long ago",
+      );
     if (isSubscriber && this.#wasCutOff) throw cannotResume("this node is cut off from the cluster");
-    const missed = isSubscriber ? journal!.messagesAfter(ticket) : [];
+    const missed = isSubscriber ? replayBuffer!.messagesAfter(ticket) : [];
 
     reply.ok();
-    if (watches === null || watches.some(([key]) => journal?.mayHaveChanged(key) ?? true))
+    if (watches === null || watches.some(([key]) => replayBuffer?.mayHaveChanged(key) ?? true))
       client.isDirty = true;
     else transactions.watches.restore(client, database, watches);
     client.delivered = isSubscriber ? new Map(ticket.positions) : undefined;
@@ -278,7 +280,7 @@ export class BoundConnections implements Bindings {
     for (const { subscription, channel, payload } of missed)
       if (client.user.canReceiveMessage(channel))
         pubsub.push(client, encodeMessage(client.protocol, subscription, channel, payload));
-    if (typeof journal?.phase === "object") this.#redirect(client, journal.phase);
+    if (typeof replayBuffer?.phase === "object") this.#redirect(client, replayBuffer.phase);
     else if (!this.#owned.has(database)) this.#redirect(client, this.#unplannedTransfer(database));
   }
 

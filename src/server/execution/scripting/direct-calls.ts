@@ -1,5 +1,5 @@
 // Lets a script call engine commands directly (assembly/calls), where `ScriptCalls` would find nothing to do but count and
-// log them. This class states the conditions for the engine, and afterwards counts and logs the calls in its journal.
+// log them. This class states the conditions for the engine, and afterwards counts and logs the calls in its call log.
 //
 // The host must close direct calls before it changes any of their conditions, runs a command or uses the log.
 import {
@@ -55,8 +55,8 @@ export interface DirectCallParts extends Parts<"changes" | "gates" | "keys" | "m
 export class DirectCalls {
   /** By command id, 1 if the command runs in the engine and its keys have fixed positions. */
   readonly #isEligible: Uint8Array;
-  /** The index of the journal in `memory.u32`. */
-  readonly #journal: number;
+  /** The index of the call log in `memory.u32`. */
+  readonly #callLog: number;
   /** The permissions to which the engine's commands and key patterns belong. Undefined for an unrestricted user. */
   #selector: Selector | undefined;
 
@@ -65,7 +65,7 @@ export class DirectCalls {
     private readonly runner: CommandRunner,
   ) {
     this.#isEligible = Uint8Array.from(parts.table.rows, (row) => (this.#canRunDirectly(row) ? 1 : 0));
-    this.#journal = parts.memory.wasm.directCallJournal() >>> 2;
+    this.#callLog = parts.memory.wasm.directCallLog() >>> 2;
   }
 
   #canRunDirectly({ id, command, container }: Row): boolean {
@@ -156,7 +156,7 @@ export class DirectCalls {
     if (count === 0) return false;
     u32[COUNT] = 0;
     let flags = 0;
-    for (let i = 0, entry = this.#journal; i < count; i++, entry += CALL_ENTRY_BYTES >> 2) {
+    for (let i = 0, entry = this.#callLog; i < count; i++, entry += CALL_ENTRY_BYTES >> 2) {
       const id = u32[entry + (CALL_ID >> 2)]!;
       const start = u32[entry + (CALL_RECORD_START >> 2)]!;
       const end = u32[entry + (CALL_RECORD_END >> 2)]!;

@@ -1,11 +1,11 @@
-// The undo journal, which makes a command's writes atomic, also across documents. Every change in place first
+// The undo log, which makes a command's writes atomic, also across documents. Every change in place first
 // saves the old bytes here. Appended nodes need no entry: a rollback cuts them off.
 //
 //   let status = Journal.track(document);
 //   … edits, until one returns a refusal …
 //   return Journal.finish(status);
 //
-// An entry ends with its header, so that the journal can be read backwards:
+// An entry ends with its header, so that the undo log can be read backwards:
 //
 //   | saved bytes | document u32 | target u32 | length u32 | kind u32 |
 import { REFUSED_OUT_OF_MEMORY } from "../../../abi";
@@ -33,7 +33,7 @@ class Header {
 const ENTRIES = Scratch.at(memory.data(2048, 8), 2048);
 
 /** Unless stated otherwise, a function returns 0 or a refusal. */
-export abstract class Journal {
+export abstract class UndoLog {
   /** Call it before the edits of a document. The record must not move until `finish`. */
   static track(document: Document): i32 {
     return add(TRACKED, document, 0, changetype<usize>(document), offsetof<Document>());
@@ -46,7 +46,7 @@ export abstract class Journal {
 
   /** Overwrites a cell or a bucket of an index. */
   static store(document: Document, address: usize, value: u32): i32 {
-    const status = Journal.save(document, address, 4);
+    const status = UndoLog.save(document, address, 4);
     if (status == 0) store<u32>(address, value);
     return status;
   }

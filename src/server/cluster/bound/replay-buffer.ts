@@ -44,7 +44,7 @@ export interface MissedMessage extends Entry {
   readonly channel: string;
 }
 
-export class Journal {
+export class ReplayBuffer {
   phase: "awaiting" | "owning" | Transfer = "awaiting";
   readonly #byName = { channel: new Map<string, Channel>(), shard: new Map<string, Channel>() };
   /** The ordinary channels in order of appearance. Each pattern examines a channel once. */

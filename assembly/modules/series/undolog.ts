@@ -1,5 +1,5 @@
 // The undo log of one write. A sample can change several series, and each change may run out of memory. A command
-// makes its changes through the journal, and then commits or undoes all of them.
+// makes its changes through the undo log, and then commits or undoes all of them.
 //
 // Every method that returns false or 0 has run out of memory. The command must then call `end(false)`.
 import { EVENT_READY } from "../../abi";
@@ -20,13 +20,13 @@ const RETIRED = Scratch.at(memory.data(128, 8), 128);
 /** Each item: | EVENT_ constant u32 | entry u32 | */
 const EVENTS = Scratch.at(memory.data(128, 8), 128);
 
-export abstract class Journal {
+export abstract class UndoLog {
   /** Like `Block.create`. */
   static create(bytes: u32): usize {
     if (!CREATED.reserve(sizeof<usize>())) return 0;
     const block = Block.create(bytes);
     if (block == 0) return 0;
-    changetype<Block>(block).journalIndex = CREATED.length;
+    changetype<Block>(block).undoLogIndex = CREATED.length;
     CREATED.push(<u32>block);
     return block;
   }
@@ -48,20 +48,20 @@ export abstract class Journal {
 
   /** Call before changing the bytes at `offset` of a block. */
   static saveIn(block: Block, offset: usize, length: u32): bool {
-    return Journal.isNew(block) || Journal.save(block.address() + offset, length);
+    return UndoLog.isNew(block) || UndoLog.save(block.address() + offset, length);
   }
 
   /** Like `saveIn` for the first bytes, but saves them only once per command. A block must always get the same `length`. */
   static saveOnce(block: Block, length: u32): bool {
-    if (Journal.isNew(block) || isListed(block, SAVED_BLOCKS)) return true;
-    block.journalIndex = SAVED_BLOCKS.length;
-    return Journal.save(block.address(), length) && SAVED_BLOCKS.push(<u32>block.address());
+    if (UndoLog.isNew(block) || isListed(block, SAVED_BLOCKS)) return true;
+    block.undoLogIndex = SAVED_BLOCKS.length;
+    return UndoLog.save(block.address(), length) && SAVED_BLOCKS.push(<u32>block.address());
   }
 
   /** Call instead of `release`. A new block is freed at once, so a long command does not collect them. */
   static retire(block: Block): bool {
-    if (!Journal.isNew(block)) return RETIRED.push(<u32>block.address());
-    store<usize>(CREATED.start + block.journalIndex, 0);
+    if (!UndoLog.isNew(block)) return RETIRED.push(<u32>block.address());
+    store<usize>(CREATED.start + block.undoLogIndex, 0);
     block.release();
     return true;
   }
@@ -88,7 +88,7 @@ export abstract class Journal {
 }
 
 function isListed(block: Block, list: Scratch): bool {
-  const index = block.journalIndex;
+  const index = block.undoLogIndex;
   return index < list.length && load<usize>(list.start + index) == block.address();
 }
 

@@ -1,12 +1,12 @@
-// A journal refuses a ticket instead of replaying with a gap.
+// A replay buffer refuses a ticket instead of replaying with a gap.
 import { expect, test } from "bun:test";
 import { bytesOf } from "../../../../src/base/byte-text.ts";
-import { Journal, type Origin } from "../../../../src/server/cluster/bound/journal.ts";
+import { ReplayBuffer, type Origin } from "../../../../src/server/cluster/bound/replay-buffer.ts";
 import type { Subscription } from "../../../../src/server/cluster/bound/ticket.ts";
 
-function openJournal() {
+function openReplayBuffer() {
   const awaited = { awaitedHere: new Set<string>(), awaitedAtSource: new Set<string>() };
-  const journal = new Journal(
+  const replayBuffer = new ReplayBuffer(
     {
       id: "h",
       source: "s",
@@ -25,16 +25,16 @@ function openJournal() {
     payload: string,
     origin: Origin = { stream: "s", number: ++count },
   ): void =>
-    journal.addMessage({ shard: false, channel: bytesOf(channel), payload: bytesOf(payload) }, origin);
+    replayBuffer.addMessage({ shard: false, channel: bytesOf(channel), payload: bytesOf(payload) }, origin);
   const replay = (number: number, ...subscriptions: Subscription[]): string[] =>
-    journal
+    replayBuffer
       .messagesAfter({ database: 1, handover: "h", positions: [["s", number]], subscriptions, watches: [] })
       .map(({ payload }) => payload);
-  return { journal, publish, replay };
+  return { replayBuffer, publish, replay };
 }
 
 test("a pattern also finds the channels that appear between two replays, in order", () => {
-  const { publish, replay } = openJournal();
+  const { publish, replay } = openReplayBuffer();
   publish("a", "1");
   expect(replay(5, ["pattern", "*"])).toEqual(["1"]);
   publish("b", "2");
@@ -42,8 +42,8 @@ test("a pattern also finds the channels that appear between two replays, in orde
   expect(replay(6, ["pattern", "*"], ["shard", "a"])).toEqual(["2", "3"]);
 });
 
-test("a position before the journal, or an unnumbered message on the channel, is refused", () => {
-  const { publish, replay } = openJournal();
+test("a position before the replay buffer, or an unnumbered message on the channel, is refused", () => {
+  const { publish, replay } = openReplayBuffer();
   publish("a", "1", "unnumbered");
   expect(replay(5, ["channel", "b"])).toEqual([]);
   expect(() => replay(4, ["channel", "b"])).toThrow("did not number");
@@ -51,19 +51,19 @@ test("a position before the journal, or an unnumbered message on the channel, is
 });
 
 test("an overflow drops only the busy channel", () => {
-  const { journal, publish, replay } = openJournal();
+  const { replayBuffer, publish, replay } = openReplayBuffer();
   publish("quiet", "1");
   for (let i = 0; i < 33; i++) publish("busy", "x".repeat(1 << 20));
   publish("quiet", "2");
   expect(() => replay(5, ["channel", "busy"])).toThrow("too many messages");
   expect(replay(5, ["channel", "quiet"])).toEqual(["1", "2"]);
-  expect(journal.sizeBytes).toBeLessThan(1000);
+  expect(replayBuffer.sizeBytes).toBeLessThan(1000);
 });
 
 test("after too many changes, every key counts as changed", () => {
-  const { journal } = openJournal();
-  journal.addChange("x".repeat(15 << 20));
-  expect(journal.mayHaveChanged("a")).toBe(false);
-  journal.addChange("y".repeat(1 << 20));
-  expect(journal.mayHaveChanged("a")).toBe(true);
+  const { replayBuffer } = openReplayBuffer();
+  replayBuffer.addChange("x".repeat(15 << 20));
+  expect(replayBuffer.mayHaveChanged("a")).toBe(false);
+  replayBuffer.addChange("y".repeat(1 << 20));
+  expect(replayBuffer.mayHaveChanged("a")).toBe(true);
 });

@@ -1,4 +1,4 @@
-// Opens, feeds and expires this node's journals. There is one for each recent or imminent handover of a database.
+// Opens, feeds and expires this node's replay buffers. There is one for each recent or imminent handover of a database.
 import type { NodeId } from "../../../cluster/bus/message.ts";
 import type { PubSubMessage } from "../../../cluster/bus/pubsub.ts";
 import { FORWARD_ALL_MS } from "../../../cluster/handover.ts";
@@ -6,20 +6,20 @@ import type { Handover, StreamPosition } from "../../../cluster/state/handovers.
 import { monotonicMs } from "../../../io/clock.ts";
 import type { Notifications } from "../../pubsub/notifications.ts";
 import type { KeyFeed, KeyListener } from "../../writes/key-feed.ts";
-import { type Transfer, Journal } from "./journal.ts";
+import { type Transfer, ReplayBuffer } from "./replay-buffer.ts";
 
 /** How long a ticket is valid after the transfer. */
 const RESUME_MS = 10_000;
-/** A journal ends well before the publishers filter their messages again. */
+/** A replay buffer ends well before the publishers filter their messages again. */
 const LIFETIME_MS = FORWARD_ALL_MS - 5000;
-/** Above this total, the oldest journals are dropped. */
+/** Above this total, the oldest replay buffers are dropped. */
 const MAX_TOTAL_BYTES = 128 << 20;
 
-export class Journals implements KeyListener {
+export class ReplayBuffers implements KeyListener {
   /** Oldest first. */
-  #all: Journal[] = [];
-  /** The journals that still record, by database. */
-  readonly #open = new Map<number, Journal>();
+  #all: ReplayBuffer[] = [];
+  /** The replay buffers that still record, by database. */
+  readonly #open = new Map<number, ReplayBuffer>();
 
   constructor(
     private readonly feed: KeyFeed,
@@ -41,8 +41,8 @@ export class Journals implements KeyListener {
     return this.isActive;
   }
 
-  /** Returns the journal of a completed transfer. */
-  find(id: string, database: number): Journal | undefined {
+  /** Returns the replay buffer of a completed transfer. */
+  find(id: string, database: number): ReplayBuffer | undefined {
     this.expire();
     return this.#all.find(
       (each) => each.handover.id === id && each.database === database && each.phase !== "awaiting",
@@ -52,25 +52,25 @@ export class Journals implements KeyListener {
   onHandoverStarted(handover: Handover, databases: readonly number[]): void {
     for (const database of databases) {
       this.#drop(this.#open.get(database));
-      const journal = new Journal(handover, database, monotonicMs() + LIFETIME_MS);
-      this.#all.push(journal);
-      this.#open.set(database, journal);
+      const replayBuffer = new ReplayBuffer(handover, database, monotonicMs() + LIFETIME_MS);
+      this.#all.push(replayBuffer);
+      this.#open.set(database, replayBuffer);
     }
     this.#refresh();
   }
 
   onHandoverEnded(id: string, database: number, isTaken: boolean): void {
-    const journal = this.#open.get(database);
-    if (journal?.handover.id !== id) return;
-    if (!isTaken) return this.#drop(journal);
-    journal.phase = "owning";
-    journal.expiresAtMs = Math.min(journal.expiresAtMs, monotonicMs() + RESUME_MS);
+    const replayBuffer = this.#open.get(database);
+    if (replayBuffer?.handover.id !== id) return;
+    if (!isTaken) return this.#drop(replayBuffer);
+    replayBuffer.phase = "owning";
+    replayBuffer.expiresAtMs = Math.min(replayBuffer.expiresAtMs, monotonicMs() + RESUME_MS);
   }
 
   onDatabaseLost(database: number, transfer: Transfer): void {
-    const journal = this.#open.get(database);
-    if (journal?.phase !== "owning") return;
-    journal.phase = transfer;
+    const replayBuffer = this.#open.get(database);
+    if (replayBuffer?.phase !== "owning") return;
+    replayBuffer.phase = transfer;
     this.#open.delete(database);
     this.#refresh();
   }
@@ -79,25 +79,25 @@ export class Journals implements KeyListener {
     if (this.#all.length === 0) return;
     const nowMs = monotonicMs();
     let bytes = 0;
-    for (const journal of this.#all.toReversed()) {
-      bytes += journal.sizeBytes;
-      if (nowMs >= journal.expiresAtMs || bytes > MAX_TOTAL_BYTES) this.#drop(journal);
+    for (const replayBuffer of this.#all.toReversed()) {
+      bytes += replayBuffer.sizeBytes;
+      if (nowMs >= replayBuffer.expiresAtMs || bytes > MAX_TOTAL_BYTES) this.#drop(replayBuffer);
     }
   }
 
-  #drop(journal: Journal | undefined): void {
-    if (journal === undefined) return;
-    this.#all = this.#all.filter((each) => each !== journal);
-    if (this.#open.get(journal.database) === journal) this.#open.delete(journal.database);
+  #drop(replayBuffer: ReplayBuffer | undefined): void {
+    if (replayBuffer === undefined) return;
+    this.#all = this.#all.filter((each) => each !== replayBuffer);
+    if (this.#open.get(replayBuffer.database) === replayBuffer) this.#open.delete(replayBuffer.database);
     this.#refresh();
   }
 
   /** The messages before a publisher's marker precede every valid ticket, unless the publisher was silent. */
   onMessage(message: PubSubMessage, publisher: NodeId, position: StreamPosition | undefined): void {
-    for (const journal of this.#open.values()) {
-      const { awaitedHere, silent } = journal.handover;
+    for (const replayBuffer of this.#open.values()) {
+      const { awaitedHere, silent } = replayBuffer.handover;
       if (!awaitedHere.has(publisher) || silent.has(publisher))
-        journal.addMessage(message, position ?? "unnumbered");
+        replayBuffer.addMessage(message, position ?? "unnumbered");
     }
   }
 
@@ -116,8 +116,8 @@ export class Journals implements KeyListener {
       this.#owning(each)?.markAllChanged();
   }
 
-  #owning(database: number): Journal | undefined {
-    const journal = this.#open.get(database);
-    return journal?.phase === "owning" ? journal : undefined;
+  #owning(database: number): ReplayBuffer | undefined {
+    const replayBuffer = this.#open.get(database);
+    return replayBuffer?.phase === "owning" ? replayBuffer : undefined;
   }
 }
