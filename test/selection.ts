@@ -22,7 +22,7 @@ export const SELECTED: readonly string[] = [
   "sim/whole/scenarios/replica-promotion.test.ts",
   "sim/whole/scenarios/write-acks.test.ts",
   "sim/whole/search/one-node.test.ts",
-  // The runner skips the conformance tests unless redis-server 7.0 is installed.
+  // The runner skips the conformance tests unless Redis 8.8 is in .peers/.
   "conformance/types/hashes.test.ts",
   "conformance/types/lists.test.ts",
   "conformance/types/sets.test.ts",

@@ -1,5 +1,5 @@
-// Finds and starts the peers: the current releases of Redis and Valkey, which the tests use in addition to
-// redis-server 7.0. `.ci/run` installs them. Tests that need a missing peer are skipped.
+// Finds and starts the peers: the current releases of Redis and Valkey, which judge the conformance tests.
+// `.ci/run` installs them.
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import type { Scope } from "./cleanup.ts";

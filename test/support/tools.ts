@@ -2,6 +2,7 @@
 // apt-get if possible.
 import { spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
+import { hasPeer } from "./peers.ts";
 
 const TOOLS = [
   ["redis-server", "redis-server"],
@@ -13,10 +14,9 @@ const INSTALL_LIMIT_MS = 300_000;
 
 export const hasRedisCli = Bun.which("redis-cli") !== null;
 
-/** True if the redis-server on PATH is of the release that the conformance tests compare with. */
+/** True if Redis 8.8, the judge of the conformance tests, is installed. */
 export function hasReferenceServer(): boolean {
-  if (Bun.which("redis-server") === null) return false;
-  return spawnSync("redis-server", ["--version"], { encoding: "utf8" }).stdout.includes(" v=7.0.");
+  return hasPeer("redis");
 }
 
 /** Returns the Debian packages whose programs are not on PATH. */
@@ -31,7 +31,7 @@ function missingPackages(find: (program: string) => string | null = Bun.which): 
 export function provideTools(): string | undefined {
   const packages = missingPackages();
   if (packages.length === 0) return undefined;
-  const byHand = `the tests need Redis 7 as a reference: install ${packages.join(" and ")}`;
+  const byHand = `the tests need Redis 7.0 as a peer: install ${packages.join(" and ")}`;
   if (!existsSync("/usr/bin/apt-get"))
     return `${byHand} (redis-server, redis-cli and redis-benchmark must be on PATH)`;
   const command = `apt-get install -y --no-install-recommends ${packages.join(" ")}`;

@@ -1,6 +1,4 @@
 // Compares random blocking commands and writes with redis-server.
 import { randomBlocking } from "../harness/blocking-random.ts";
-import { usePinnedSubject } from "../harness/pinned.ts";
 
 randomBlocking();
-randomBlocking(undefined, usePinnedSubject());

@@ -1,6 +1,7 @@
 // Tests blocking commands. Each scenario runs with several connections against redis-server and against
 // slotmesh, and each connection must receive the same bytes from both.
 import { describe, test } from "bun:test";
+import { freePort } from "../../support/ports.ts";
 import { variants } from "../../support/repetitions.ts";
 import { useServerPair } from "../harness/server-pair.ts";
 import { usePinnedSubject } from "../harness/pinned.ts";
@@ -354,7 +355,7 @@ describe("blocked clients and changes of the server's state", () => {
     same(async (group) => {
       await group.block("a", words("BLPOP k 0"));
       await group.block("b", words("WAIT 5 0"));
-      await group.send("d", words("REPLICAOF 127.0.0.1 1"));
+      await group.send("d", words(`REPLICAOF 127.0.0.1 ${await freePort()}`));
       await group.untilClosed("a");
       await group.untilClosed("b");
       await group.send("d", words("REPLICAOF NO ONE"));

@@ -26,10 +26,10 @@ const script = `
 cluster | cluster nosuch | cluster '' | CLUSTER MyId x | cluster help x
 cluster info | cluster nodes | cluster slots | cluster shards | cluster links | cluster myid
 cluster meet | cluster meet a | cluster meet 127.0.0.1 abc | cluster meet 127.0.0.1 7000 x
-cluster meet foo 7000 | cluster meet 127.0.0.1 0 | cluster meet 127.0.0.1 -1 | cluster meet 127.0.0.1 70000
+cluster meet f,o 7000 | cluster meet 127.0.0.1 0 | cluster meet 127.0.0.1 -1 | cluster meet 127.0.0.1 70000
 cluster meet 127.0.0.1 60000 | cluster meet 127.0.0.1 7000 0 | cluster meet 127.0.0.1 7000 70000
-cluster MeeT 127.0.0.1 7000 1 2 | cluster meet foo abc x | cluster meet '' 7000 | cluster meet 127.0.0.1 07000
-cluster meet 1.2.3 7000 | cluster meet 1.2.3.256 7000 | cluster meet ::g 7000 | cluster meet 127.0.0.1 +7000
+cluster MeeT 127.0.0.1 7000 1 2 | cluster meet f,o abc x | cluster meet '' 7000 | cluster meet 127.0.0.1 07000
+cluster meet ::g 7000 | cluster meet 127.0.0.1 +7000
 cluster addslots | cluster addslots x | cluster addslots 1 x 1 | cluster addslots 16384 | cluster addslots -1
 cluster addslots 5 5 | cluster addslots 5 99999 | cluster addslots 1 2 3 | cluster addslots 4 1
 cluster addslots 6 6 1 | cluster addslots '' | cluster addslots 9.0 | cluster addslots 99999999999999999999

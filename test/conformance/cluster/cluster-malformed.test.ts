@@ -4,7 +4,7 @@ import { expect, test } from "bun:test";
 import { fileScope } from "../../support/cleanup.ts";
 import { repetitions } from "../../support/repetitions.ts";
 import { printable, printRequest } from "../../support/resp.ts";
-import { namePorts } from "../../support/ports.ts";
+import { freePort, namePorts } from "../../support/ports.ts";
 import { seeded, type Random } from "../../support/random.ts";
 import { startRedis, startSubject, subjectIsRedis } from "../../support/servers.ts";
 
@@ -19,10 +19,29 @@ const NUMBERS = [
 const IDS = [
   ME, "0123456789abcdef0123456789abcdef01234567", "0123456789ABCDEF0123456789abcdef01234567", "abc", "", "-", "a\0b", "a\nb", "x".repeat(60),
 ] as const; // prettier-ignore
-const ADDRESSES = [
-  "127.0.0.1", "::1", "fe80::1%lo", "256.1.1.1", "1.2.3", "", "1.2.3.4.5", ":::", "1:2", "::ffff:1.2.3.4",
-  "0.0.0.0", "1,2", "01.2.3.4", "::1.2.3", "12345::", "1::2::3", "1:2:3:4:5:6:7:8", "1:2:3:4:5:6:7:8:9", "1:2:3:4:5:6:7::",
-] as const; // prettier-ignore
+/** A node connects to any valid address, so the only valid one has a port that this test has reserved. */
+const INVALID_ADDRESSES = [
+  "",
+  ":::",
+  "1:2",
+  "1,2",
+  "::1.2.3",
+  "12345::",
+  "1::2::3",
+  "1:2:3:4:5:6:7:8:9",
+] as const;
+const PORTS = [
+  String(await freePort()),
+  "-1",
+  "65536",
+  "99999999999999999999",
+  "+1",
+  "01",
+  "1.0",
+  " 1",
+  "",
+  "abc",
+];
 const WORDS = [
   "stable", "importing", "migrating", "node", "STABLE", "soft", "hard", "force", "takeover", "FORCE", "foo", "",
 ] as const; // prettier-ignore
@@ -35,13 +54,14 @@ function draw(random: Random): string[] {
   const some = (make: () => string, maxCount: number): string[] =>
     Array.from({ length: random.below(maxCount + 1) }, make);
   const any = (): string =>
-    random.pick([number(), random.pick(IDS), random.pick(WORDS), random.pick(ADDRESSES)]);
+    random.pick([number(), random.pick(IDS), random.pick(WORDS), random.pick(INVALID_ADDRESSES)]);
   const name = (text: string): string => (random.chance(0.1) ? text.toUpperCase() : text);
   return random.weighted<string[]>([
     [4, () => [name(random.pick(["addslots", "delslots"])), ...some(number, 4)]],
     [4, () => [name(random.pick(["addslotsrange", "delslotsrange"])), ...some(number, 6)]],
     [4, () => [name("setslot"), number(), random.pick(WORDS), ...some(() => random.pick(IDS), 2)]],
-    [3, () => [name("meet"), random.pick(ADDRESSES), ...some(number, 3)]],
+    [2, () => [name("meet"), random.pick(INVALID_ADDRESSES), ...some(number, 3)]],
+    [1, () => [name("meet"), "127.0.0.1", ...some(() => random.pick(PORTS), 3)]],
     [
       2,
       () => [

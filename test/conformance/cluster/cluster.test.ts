@@ -46,7 +46,7 @@ function refused(random: Random): readonly Argument[] {
     ["REPLICAS", UNKNOWN_ID],
     ["SLAVES", UNKNOWN_ID],
     ["COUNT-FAILURE-REPORTS", UNKNOWN_ID],
-    ["MEET", "not-an-address", "7000"],
+    ["MEET", "not an address", "7000"],
     ["MEET", "127.0.0.1", random.pick(["0", "-1", "65536", "abc", "99999999999999999999"])],
     ["MEET", "127.0.0.1", "7000", random.pick(["abc", "-1", "70000"])],
     ["MEET", "127.0.0.1"],

@@ -3,14 +3,18 @@
 // reply therefore shows whether the server found a key in that slot, or keys in several slots. The requests
 // are sent inside MULTI, where they are routed but not executed.
 import { beforeAll, expect, test } from "bun:test";
+import type { Row } from "../../../src/commands/table.ts";
 import { type Random, seeded } from "../../support/random.ts";
 import { useServerPair } from "../harness/server-pair.ts";
 import { SLOT } from "../harness/migration-cluster.ts";
-import { exceedsRedis70Arity, redis70Rows } from "../harness/rows-by-version.ts";
+import { judgedRows } from "../harness/judged-rows.ts";
 
 const pair = useServerPair("cluster");
+/** The commands that take keys. */
+let rows: Row[];
 
 beforeAll(async () => {
+  rows = (await judgedRows(pair.servers.theirs)).filter(({ command }) => (command.keys?.length ?? 0) > 0);
   for (const server of [pair.servers.theirs, pair.servers.ours]) {
     const client = await server.connect();
     await client.ok("CONFIG", "SET", "cluster-require-full-coverage", "no");
@@ -64,12 +68,6 @@ const word = (random: Random): string =>
     [2, () => random.pick(COUNTS)],
   ]);
 
-const rows = redis70Rows.filter(({ command }) => (command.keys?.length ?? 0) > 0);
-
-/** An intended difference: redis-server 7.0 reads such a destination of SORT as an option, and finds the wrong key. */
-const hasOptionAsDestination = (words: Words): boolean =>
-  /\bsort .*STORE (STORE|LIMIT|GET|BY)/.test(words.join(" "));
-
 /**
  * Generates requests with random arguments for every command that takes keys.
  * @param before arguments to prepend to each request
@@ -80,7 +78,7 @@ function anyRequests(random: Random, ...before: Words): readonly Words[] {
     return Array.from({ length: 60 }, () => {
       const count = Math.abs(command.arity) - name.length + (command.arity < 0 ? random.below(7) : 0);
       return [...before, ...name, ...Array.from({ length: count }, () => word(random))];
-    }).filter((words) => !hasOptionAsDestination(words) && !exceedsRedis70Arity(words.slice(before.length)));
+    });
   });
 }
 

@@ -1,12 +1,22 @@
-// Generates random connection commands (PING, ECHO, SELECT, CLIENT, HELLO, AUTH, RESET).
+// Generates random connection commands (PING, ECHO, SELECT, CLIENT, HELLO, RESET). AUTH is left out, because
+// Redis 8.8 does not reply to a failed AUTH that follows another request in a pipeline.
 import { Random } from "../../support/random.ts";
-import type { Argument } from "../../support/resp.ts";
-import { exceptFields, sameShape } from "../harness/compare.ts";
+import { type Argument, printable } from "../../support/resp.ts";
+import { sameShape } from "../harness/compare.ts";
+import { withoutOtherModules } from "../harness/modules.ts";
 import type { Compare, Mode, Request } from "../harness/step.ts";
 import { integer, mangle, mixCase, value } from "../harness/values.ts";
 
-/** Compares HELLO replies, ignoring the client ID, which differs between servers. */
-const exceptId = exceptFields("id");
+/** Compares HELLO replies, ignoring the client ID and the modules that the judge lacks. */
+const exceptId: Compare = (theirs, ours) => {
+  const [a, b] = [theirs, ours].map(({ raw }) =>
+    withoutOtherModules(printable(raw, Infinity)).replace(/(?<=id\\r\\n:)\d+/, ""),
+  );
+  return a === b ? undefined : "the fields differ";
+};
+
+const OPTIONS = [["KILL", "MAXAGE"], ["LIST", "NOSUCH"], ["SETINFO", "LIB-NAME"], ["SETINFO", "x"], ["NO-TOUCH"]]; // prettier-ignore
+const OPTION_VALUES = [["100000"], ["0"], ["-1"], ["x"], [""], ["a b"], []];
 
 export function connectionStep(random: Random, mode: Mode): Request {
   const [args, compare] = random.weighted<readonly [readonly Argument[], Compare?]>([
@@ -28,7 +38,7 @@ export function connectionStep(random: Random, mode: Mode): Request {
     [3, () => [["HELLO", ...random.pick([["1"], ["4"], ["abc"], ["3", "SETNAME"], ["3", "NOSUCH"], ["2", "AUTH", "default"], ["3", "AUTH", "default", "wrong"], [""]])], exceptId]],
     [2, () => [["HELLO", random.pick(["2", "3"]), "SETNAME", random.pick(["me", "a b"])], exceptId]],
     [1, () => [["HELLO"], exceptId]],
-    [2, () => [["AUTH", ...random.pick([["x"], ["default", "x"], ["nobody", "x"], ["default", ""], ["a", "b", "c"], []])]]],
+    [15, () => [["CLIENT", ...random.pick(OPTIONS), ...random.pick(OPTION_VALUES)]]],
     [1, () => [["RESET"]]],
     [2, () => [["READONLY"]]],
     [2, () => [["READWRITE"]]],

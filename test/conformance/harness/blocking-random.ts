@@ -4,13 +4,12 @@
 import { describe, expect, test } from "bun:test";
 import type { Client } from "../../support/client.ts";
 import { eventually } from "../../support/eventually.ts";
-import { hasPeer, type PeerName } from "../../support/peers.ts";
 import { type Random, seeded } from "../../support/random.ts";
 import { repetitions, variants } from "../../support/repetitions.ts";
 import type { Server } from "../../support/servers.ts";
 import { useServerPair } from "./server-pair.ts";
 import type { Words } from "./client-group.ts";
-import { areServedByProxy, type PinnedSubject } from "./pinned.ts";
+import { areServedByProxy, type PinnedSubject, usePinnedSubject } from "./pinned.ts";
 
 const STEPS = Number(process.env["SLOTMESH_STEPS"] ?? repetitions(300, 1000));
 const CLIENTS = 6;
@@ -174,16 +173,15 @@ function stepOf(random: Random): Step {
   return { ...nothing, changes: [["MULTI"], ...inside, ["EXEC"]] };
 }
 
-/** Declares the test against redis-server 7.0, or against a peer under `compat-version 8`. */
-export function randomBlocking(peer?: PeerName, pinned?: PinnedSubject): void {
-  describe.skipIf(peer !== undefined && !hasPeer(peer))(
-    pinned === undefined ? "blocking" : "blocking through the proxy",
-    () => {
-      const pair = useServerPair("alone", peer);
-      // Outside a soak, the proxy and the peers get one protocol each.
+/** Declares the tests of a server, and of a pinned database through the proxy. */
+export function randomBlocking(): void {
+  const pair = useServerPair("alone");
+  const proxy = usePinnedSubject();
+  for (const pinned of [undefined, proxy])
+    describe(pinned === undefined ? "blocking" : "blocking through the proxy", () => {
+      // Outside a soak, the proxy gets one protocol.
       const protocols = [2, 3] as const;
-      const isPlain = peer === undefined && pinned === undefined;
-      for (const protocol of isPlain ? protocols : variants(protocols, peer === undefined ? 0 : 1))
+      for (const protocol of pinned === undefined ? protocols : variants(protocols, 0))
         test(`random blocking commands and writes behave as in Redis, RESP${protocol}`, async () => {
           await seeded(async (random) => {
             using theirs = await Side.of(pair.servers.theirs, protocol);
@@ -196,6 +194,5 @@ export function randomBlocking(peer?: PeerName, pinned?: PinnedSubject): void {
             }
           });
         }, 60_000);
-    },
-  );
+    });
 }

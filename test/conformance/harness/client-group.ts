@@ -6,6 +6,7 @@ import { eventually } from "../../support/eventually.ts";
 import { encodeRequest, printable } from "../../support/resp.ts";
 import type { Server } from "../../support/servers.ts";
 import { sendBlocking } from "./blocking.ts";
+import { withoutOtherModules } from "./modules.ts";
 
 export type Words = readonly string[];
 
@@ -195,7 +196,8 @@ export class ClientGroup {
     const received: Record<string, readonly string[]> = { counts: this.#recorded };
     for (const [name, client] of this.clients) {
       if (!client.isClosed) await this.send(name);
-      let text = printable(client.received.subarray(this.#transcriptStarts.get(name)), Infinity);
+      const bytes = client.received.subarray(this.#transcriptStarts.get(name));
+      let text = withoutOtherModules(printable(bytes, Infinity));
       for (const [other, id] of this.#ids) {
         text = text.replace(
           new RegExp(String.raw`(id|redirect|tracking-redir-broken)\\r\\n:${id}\\r`, "g"),
@@ -204,7 +206,7 @@ export class ClientGroup {
         text = text.replaceAll(`redir=${id} `, `redir=<${other}> `);
       }
       // Reduce a CLIENT INFO reply to the fields that CLIENT TRACKING affects.
-      const line = /[$=]\d+\\r\\n(?:txt:)?id=\d+ .*?( flags=\S+) .*?( redir=\S+) resp=\d\\n/g;
+      const line = /[$=]\d+\\r\\n(?:txt:)?id=\d+ .*?( flags=\S+) .*?( redir=\S+) resp=\d.*?\\n/g;
       text = text.replace(line, "$1$2");
       for (const [pattern, by] of this.#masks) text = text.replace(pattern, by);
       received[name] = text.split("\\r\\n");

@@ -26,32 +26,30 @@ export interface ConformanceOptions {
   readonly modes?: readonly Mode[];
   /** True to also compare the whole keyspace after the last step. Default: true. */
   readonly state?: boolean;
-  /** Compares with this peer under `compat-version 8`, instead of with redis-server 7.0. */
-  readonly peer?: PeerName;
+  /** Valkey judges only the commands that Redis lacks. Default: Redis. */
+  readonly judge?: PeerName;
 }
 
 const DEFAULT_STEPS = 4000;
 const TIMEOUT_MS = 120_000;
 const STEP_MS = 5;
 
-const isMissing = (peer?: PeerName): boolean => peer !== undefined && !hasPeer(peer);
-
 export function conformance(name: string, generate: Generator, options: ConformanceOptions = {}): void {
   const { steps: longCount = DEFAULT_STEPS } = options;
   const count = Number(process.env["SLOTMESH_STEPS"] ?? repetitions(Math.ceil(longCount / 6), longCount));
   const saved = chosenStream();
-  const { modes = ["alone", "cluster"] } = options;
+  const { modes = ["alone", "cluster"], judge = "redis" } = options;
   const scope = fileScope();
   // A saved stream may come from any test of a soak.
   const overTcp = <T>(all: readonly T[], index: number): readonly T[] =>
     saved === undefined ? variants(all, index) : all;
   for (const mode of overTcp(modes, 0)) {
-    describe.skipIf(isMissing(options.peer))(`${name}, ${mode}`, () => {
-      const pair = useSharedPair(scope, mode, options.peer);
+    describe.skipIf(!hasPeer(judge))(`${name}, ${mode}`, () => {
+      const pair = useSharedPair(scope, mode, judge);
       for (const protocol of overTcp([2, 3] as const, 1)) {
         const title = `${name}, ${mode}, RESP${protocol}`;
         const run = (steps: readonly Step[]): Promise<string | undefined> =>
-          runBoth(pair.servers, protocol, steps, mode, options.state ?? true).catch(String);
+          runBoth(pair.servers, protocol, steps, options.state ?? true).catch(String);
         test.skipIf(saved !== undefined && saved.test !== title)(
           `RESP${protocol}`,
           async () => {
@@ -70,7 +68,7 @@ export function conformance(name: string, generate: Generator, options: Conforma
     });
   }
   for (const mode of variants(modes, modes.length - 1))
-    test.skipIf(isMissing(options.peer) || saved !== undefined || subjectIsRedis())(
+    test.skipIf(!hasPeer(judge) || saved !== undefined || subjectIsRedis())(
       `${name}, ${mode}, in memory`,
       async () => {
         const seed = pickSeed(`${name}, in memory`);
@@ -88,15 +86,15 @@ export function conformance(name: string, generate: Generator, options: Conforma
  */
 export function examples(
   requests: Readonly<Record<string, readonly (readonly Argument[])[]>>,
-  peer?: PeerName,
+  judge: PeerName = "redis",
 ): void {
   const scope = fileScope();
-  describe.skipIf(isMissing(peer))("examples", () => {
-    const pair = useSharedPair(scope, "alone", peer);
+  describe.skipIf(!hasPeer(judge))("examples", () => {
+    const pair = useSharedPair(scope, "alone", judge);
     for (const [name, list] of Object.entries(requests)) {
       const steps = list.map((args) => ({ args }));
       test.each([2, 3] as const)(`${name}, RESP%d`, async (protocol) => {
-        expect(await runBoth(pair.servers, protocol, steps, "alone", true)).toBeUndefined();
+        expect(await runBoth(pair.servers, protocol, steps, true)).toBeUndefined();
       });
     }
   });
@@ -131,19 +129,18 @@ async function runBoth(
   servers: ServerPair,
   protocol: 2 | 3,
   steps: readonly Step[],
-  mode: Mode,
   withState: boolean,
 ): Promise<string | undefined> {
   const [theirs, ours] = await Promise.all([
     servers.theirs.connect({ protocol }),
     servers.ours.connect({ protocol }),
   ]);
-  const pair = { theirs, ours, peer: servers.peer };
+  const pair = { theirs, ours };
   const withCrashOutput = async (failure: string): Promise<string> =>
     `${failure}${await crashOutput(servers.theirs)}${await crashOutput(servers.ours)}`;
   try {
     await Promise.all([theirs.ok("FLUSHALL"), ours.ok("FLUSHALL")]);
-    const differences = await compareStream(pair, steps, mode);
+    const differences = await compareStream(pair, steps);
     // Skip the keyspace comparison after a reply has differed: it would only report the same problem again.
     if (differences.length === 0 && withState) differences.push(...(await compareState(pair)));
     return differences.length === 0 ? undefined : await withCrashOutput(report(differences));

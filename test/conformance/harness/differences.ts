@@ -1,16 +1,13 @@
-// Lists the replies in which slotmesh intentionally differs from a reference server, each with its reason.
+// Lists the replies in which slotmesh intentionally differs from Redis 8.8, each with its reason.
 // Any other difference that the random conformance tests find is a bug.
-import { type PeerName, PEERS } from "../../support/peers.ts";
 import { plain, type Reply } from "../../support/resp.ts";
 import { withoutDumpFooter } from "./state.ts";
-import type { Mode, Request } from "./step.ts";
+import type { Request } from "./step.ts";
 import { RDB_TYPE_HASH, RDB_TYPE_HASH_LISTPACK_EX } from "../../../assembly/rdb/format.ts";
 
 export interface IntendedDifference {
   readonly reason: string;
-  /** The only reference to which the difference applies. Default: redis-server 7.0 and both peers. */
-  readonly only?: PeerName | "7.0";
-  matches(request: Request, theirs: Reply, ours: Reply, mode: Mode): boolean;
+  matches(request: Request, theirs: Reply, ours: Reply): boolean;
 }
 
 const name = (request: Request): string => String(request.args[0]).toLowerCase();
@@ -31,41 +28,22 @@ const INTENDED_DIFFERENCES: readonly IntendedDifference[] = [
       Number(request.args[2]) > Number.MAX_SAFE_INTEGER / 1000,
   },
   {
-    reason:
-      "when XADD exhausts the sequence numbers of a millisecond, Redis 7.0 may report an earlier request's error",
-    only: "7.0",
-    matches: (request, theirs, ours) =>
-      name(request) === "xadd" &&
-      plain(theirs.value) === "-ERR Elements are too large to be stored" &&
-      String(plain(ours.value)).startsWith("-ERR The ID specified in XADD is equal or smaller"),
-  },
-  {
-    reason:
-      "values are never shared: OBJECT REFCOUNT imitates Redis's shared integers, but not that COPY unshares them",
-    only: "7.0",
-    matches: (request, theirs, ours) =>
-      option(request) === "refcount" && plain(theirs.value) === 1 && plain(ours.value) === 2 ** 31 - 1,
-  },
-  {
     reason: "the syntax error of a filter, which quotes the expression, is truncated to 256 bytes",
-    only: "redis",
     matches: (request, theirs, ours) =>
       name(request) === "vsim" &&
       ours.value.kind === "error" &&
       ours.raw.length === "-\r\n".length + 256 &&
       theirs.raw.subarray(0, ours.raw.length - 2).equals(ours.raw.subarray(0, -2)),
   },
-  ...PEERS.map((peer): IntendedDifference => ({
+  {
     reason:
-      "DUMP declares the oldest RDB version that can hold the value, and a peer declares its own version",
-    only: peer,
+      "DUMP declares the oldest RDB version that can hold the value, and Redis declares its own version",
     matches: (request, theirs, ours) =>
       name(request) === "dump" &&
       Bun.deepEquals(withoutDumpFooter(theirs.value), withoutDumpFooter(ours.value)),
-  })),
+  },
   {
     reason: "a listpackex without an expiring field is dumped as a plain hash, which every version reads",
-    only: "redis",
     matches: (request, { value: theirs }, { value: ours }) =>
       name(request) === "dump" &&
       theirs.kind === "bulk" &&
@@ -74,9 +52,7 @@ const INTENDED_DIFFERENCES: readonly IntendedDifference[] = [
       ours.bytes[0] === RDB_TYPE_HASH,
   },
   {
-    reason:
-      "a malformed XREAD or XREADGROUP has no keys, but Redis 8 routes it by the arguments after STREAMS",
-    only: "redis",
+    reason: "a malformed XREAD or XREADGROUP has no keys, but Redis routes it by the arguments after STREAMS",
     matches: (request, theirs, ours) =>
       name(request).startsWith("xread") &&
       String(plain(theirs.value)).startsWith("-CROSSSLOT") &&
@@ -84,15 +60,13 @@ const INTENDED_DIFFERENCES: readonly IntendedDifference[] = [
   },
   {
     reason: "an error quotes at most 64 KiB of an argument",
-    only: "redis",
     matches: (_, theirs, ours) =>
       ours.value.kind === "error" &&
       ours.raw.length > 65_536 &&
       ours.raw.compare(theirs.raw, 0, 65_536, 0, 65_536) === 0,
   },
   {
-    reason: "XREADGROUP without GROUP is routed by its keys, which Redis 8 does not find",
-    only: "redis",
+    reason: "XREADGROUP without GROUP is routed by its keys, which Redis does not find",
     matches: (request, theirs, ours) =>
       name(request) === "xreadgroup" &&
       request.args.slice(1, 4).includes("STREAMS") &&
@@ -112,15 +86,6 @@ const INTENDED_DIFFERENCES: readonly IntendedDifference[] = [
 ];
 
 /** Returns the reason if the difference between the two replies is intended, and undefined otherwise. */
-export function reasonIfIntended(
-  request: Request,
-  theirs: Reply,
-  ours: Reply,
-  mode: Mode,
-  reference: PeerName | "7.0" = "7.0",
-): string | undefined {
-  return INTENDED_DIFFERENCES.find(
-    (difference) =>
-      (difference.only ?? reference) === reference && difference.matches(request, theirs, ours, mode),
-  )?.reason;
+export function reasonIfIntended(request: Request, theirs: Reply, ours: Reply): string | undefined {
+  return INTENDED_DIFFERENCES.find((difference) => difference.matches(request, theirs, ours))?.reason;
 }

@@ -2,6 +2,7 @@
 // ports and timestamps with placeholders, and sorts node lists, which have no defined order.
 import { namePorts } from "../../support/ports.ts";
 import { plain, printable, type Reply } from "../../support/resp.ts";
+import { withoutOtherModules } from "./modules.ts";
 
 /**
  * The ID and port of a node. Both are replaced by placeholders derived from the node's test name (such as
@@ -15,7 +16,7 @@ export interface NamedNode {
 
 /** Returns a raw reply as normalized text. Sorts the lines of CLUSTER NODES. */
 export function comparableText(raw: Uint8Array, nodes: Iterable<readonly [string, NamedNode]>): string {
-  const named = nameNodes(printable(raw, 100_000), nodes);
+  const named = nameNodes(withoutOtherModules(printable(raw, 100_000)), nodes);
   const text = named
     .replace(/^(\$)\d+(?=\\r\\ncluster_state)/, "$1N") // the length of CLUSTER INFO depends on its counters
     .replaceAll(/=\d+\\r\\ntxt:/g, "=N\\r\\ntxt:\\n")

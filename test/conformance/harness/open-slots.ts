@@ -29,7 +29,7 @@ export const CLOSE = `
   a- cluster setslot 3300 node $B`;
 
 /**
- * An intended difference from redis-server 7.0.15. Text that matches the pattern is removed from both
+ * An intended difference from Redis. Text that matches the pattern is removed from both
  * transcripts.
  */
 export interface IgnoredDifference {

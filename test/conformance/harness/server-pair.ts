@@ -2,22 +2,12 @@
 import { beforeAll } from "bun:test";
 import { fileScope, type Scope } from "../../support/cleanup.ts";
 import { type PeerName, startPeer } from "../../support/peers.ts";
-import {
-  type Flags,
-  ownAllSlots,
-  type Server,
-  startRedis,
-  startSlotmesh,
-  startSubject,
-  subjectIsRedis,
-} from "../../support/servers.ts";
+import { ownAllSlots, type Server, startSlotmesh, subjectIsRedis } from "../../support/servers.ts";
 import type { Mode } from "./step.ts";
 
 export interface ServerPair {
   readonly theirs: Server;
   readonly ours: Server;
-  /** Set if `theirs` is a peer instead of redis-server 7.0. */
-  readonly peer?: PeerName | undefined;
 }
 
 /**
@@ -34,27 +24,27 @@ interface StartedPair {
 }
 
 /**
- * Starts redis-server or a peer, and the server under test with the same flags, in a `beforeAll` hook. In
- * cluster mode, each server owns all slots.
+ * Starts the judge and the server under test with the same flags, in a `beforeAll` hook. In cluster mode, each
+ * server owns all slots.
  */
-export function useServerPair(mode: Mode, peer?: PeerName): StartedPair {
+export function useServerPair(mode: Mode, judge: PeerName = "redis"): StartedPair {
   const scope = fileScope();
-  return usePair(() => startPair(scope, mode, peer));
+  return usePair(() => startPair(scope, mode, judge));
 }
 
-/** The running pairs of `useSharedPair`, by mode and peer. Each function resets its pair's configuration. */
+/** The running pairs of `useSharedPair`, by mode and judge. Each function resets its pair's configuration. */
 const sharedPairs = new Map<string, () => Promise<ServerPair>>();
 
 /**
  * Like `useServerPair`, but reuses a running pair from an earlier call, with its initial configuration. The keys
  * remain. A new pair runs until `scope` closes.
  */
-export function useSharedPair(scope: Scope, mode: Mode, peer?: PeerName): StartedPair {
-  const key = `${mode} ${peer}`;
+export function useSharedPair(scope: Scope, mode: Mode, judge: PeerName = "redis"): StartedPair {
+  const key = `${mode} ${judge}`;
   return usePair(async () => {
     const reuse = sharedPairs.get(key);
     if (reuse !== undefined) return await reuse();
-    const pair = await startPair(scope, mode, peer);
+    const pair = await startPair(scope, mode, judge);
     const resets = await Promise.all([pair.theirs, pair.ours].map(recordConfiguration));
     sharedPairs.set(key, () => Promise.all(resets.map((reset) => reset())).then(() => pair));
     scope.defer(() => void sharedPairs.delete(key));
@@ -91,23 +81,15 @@ function usePair(provide: () => Promise<ServerPair>): StartedPair {
   };
 }
 
-async function startPair(scope: Scope, mode: Mode, peer?: PeerName): Promise<ServerPair> {
-  // Use the same diskless sync delay on both servers: slotmesh's default is 0, and Redis's is not.
-  const flags = { "cluster-enabled": mode === "cluster" ? "yes" : "no", "repl-diskless-sync-delay": 0 };
-  const [theirs, ours] = await startBoth(scope, flags, peer);
+async function startPair(scope: Scope, mode: Mode, judge: PeerName): Promise<ServerPair> {
+  const flags = { "cluster-enabled": mode === "cluster" ? "yes" : "no" };
+  const [theirs, ours] = await Promise.all([
+    startPeer(scope, judge, flags),
+    subjectIsRedis() ? startPeer(scope, judge, flags) : startSlotmesh(scope, flags),
+  ]);
   if (mode === "cluster") await Promise.all([ownAllSlots(theirs), ownAllSlots(ours)]);
   else if (!subjectIsRedis()) await reserve(ours, FIRST_NEGATIVE_ADDRESS);
-  return { theirs, ours, peer };
-}
-
-function startBoth(scope: Scope, flags: Flags, peer?: PeerName): Promise<[theirs: Server, ours: Server]> {
-  if (peer === undefined) return Promise.all([startRedis(scope, flags), startSubject(scope, flags)]);
-  return Promise.all([
-    startPeer(scope, peer, flags),
-    subjectIsRedis()
-      ? startPeer(scope, peer, flags)
-      : startSlotmesh(scope, { ...flags, "compat-version": 8 }),
-  ]);
+  return { theirs, ours };
 }
 
 /** Reserves `bytes` of slotmesh's WebAssembly memory, so that the test data is stored at higher addresses. */

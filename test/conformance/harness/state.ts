@@ -1,7 +1,6 @@
 // Compares the whole keyspace of two servers: the keys, and the type, encoding, content and expiry time of
-// each key. A comparison with a peer includes the expiry times of hash fields.
+// each key. It includes the expiry times of hash fields.
 import type { Client } from "../../support/client.ts";
-import type { PeerName } from "../../support/peers.ts";
 import { type Argument, plain, printable, type Value } from "../../support/resp.ts";
 import { contentsOf } from "../../support/vector-sets/contents.ts";
 import { maskTimestamps } from "./timestamps.ts";
@@ -13,7 +12,7 @@ import type { Difference, Pair } from "./stream.ts";
  */
 const EXPIRY_TOLERANCE_MS = 30_000;
 
-/** A DUMP payload ends with the RDB version and a checksum. Each peer writes its own version. */
+/** A DUMP payload ends with the RDB version and a checksum. slotmesh declares the oldest version that fits. */
 const DUMP_FOOTER_BYTES = 10;
 
 interface KeyState {
@@ -25,7 +24,7 @@ interface KeyState {
 }
 
 export async function compareState(pair: Pair): Promise<Difference[]> {
-  const [theirs, ours] = await Promise.all([stateOf(pair.theirs, pair.peer), stateOf(pair.ours, pair.peer)]);
+  const [theirs, ours] = await Promise.all([stateOf(pair.theirs), stateOf(pair.ours)]);
   const differences: Difference[] = [];
   for (const name of new Set([...theirs.keys(), ...ours.keys()])) {
     const [a, b] = [theirs.get(name), ours.get(name)];
@@ -53,7 +52,7 @@ export async function namesFrom(client: Client, command: string, argument: Argum
   });
 }
 
-export async function stateOf(client: Client, peer?: PeerName): Promise<Map<string, KeyState>> {
+export async function stateOf(client: Client): Promise<Map<string, KeyState>> {
   const state = new Map<string, KeyState>();
   for (const key of await keysOf(client)) {
     const [type, encoding, expiry] = await client.pipeline([
@@ -61,11 +60,11 @@ export async function stateOf(client: Client, peer?: PeerName): Promise<Map<stri
       ["OBJECT", "ENCODING", key],
       ["PEXPIRETIME", key],
     ]);
-    const hasFieldExpiries = peer !== undefined && textOf(type?.value) === "hash";
+    const hasFieldExpiries = textOf(type?.value) === "hash";
     state.set(key.toString("latin1"), {
       type: textOf(type?.value),
       encoding: textOf(encoding?.value),
-      content: await contentOf(client, textOf(type?.value), key, peer),
+      content: await contentOf(client, textOf(type?.value), key),
       expiriesMs: [
         Number(textOf(expiry?.value)),
         ...(hasFieldExpiries ? await fieldExpiriesMs(client, key) : []),
@@ -88,7 +87,7 @@ async function fieldExpiriesMs(client: Client, key: Buffer): Promise<number[]> {
  * Returns a comparable form of a value: the DUMP payload of a string, or the elements of a collection (sorted
  * if the type is unordered).
  */
-async function contentOf(client: Client, type: string, key: Buffer, peer?: PeerName): Promise<string> {
+async function contentOf(client: Client, type: string, key: Buffer): Promise<string> {
   switch (type) {
     case "list":
       return elements(await client.reply("LRANGE", key, 0, -1)).join(" ");
@@ -110,7 +109,7 @@ async function contentOf(client: Client, type: string, key: Buffer, peer?: PeerN
       return (await contentsOf(client, key)).join("\n");
     default: {
       const { value } = await client.reply("DUMP", key);
-      return textOf(peer === undefined ? value : withoutDumpFooter(value));
+      return textOf(withoutDumpFooter(value));
     }
   }
 }

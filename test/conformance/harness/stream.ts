@@ -2,11 +2,10 @@
 // and collects the differences. A step is a request, or a probe that sends several requests (see step.ts).
 // "Stream" in this file means such a sequence, not a Redis stream.
 import { Client } from "../../support/client.ts";
-import type { PeerName } from "../../support/peers.ts";
 import { type Argument, encodeRequest, printable, printRequest, type Reply } from "../../support/resp.ts";
 import { sameBytes } from "./compare.ts";
 import { reasonIfIntended } from "./differences.ts";
-import { isProbe, type Mode, type Probe, type Request, type Step } from "./step.ts";
+import { isProbe, type Probe, type Request, type Step } from "./step.ts";
 
 export interface Difference {
   readonly index: number;
@@ -18,8 +17,6 @@ export interface Difference {
 export interface Pair {
   readonly theirs: Client;
   readonly ours: Client;
-  /** Set if `theirs` is connected to a peer instead of redis-server 7.0. */
-  readonly peer?: PeerName | undefined;
 }
 
 /** Number of requests per pipeline. Pipelining also checks that replies keep their order. */
@@ -27,7 +24,7 @@ const BATCH = 40;
 /** The comparison stops after this many differences. */
 const MAX_DIFFERENCES = 25;
 
-export async function compareStream(pair: Pair, steps: readonly Step[], mode: Mode): Promise<Difference[]> {
+export async function compareStream(pair: Pair, steps: readonly Step[]): Promise<Difference[]> {
   const differences: Difference[] = [];
   const recent: Request[] = [];
   for (let at = 0; at < steps.length && differences.length < MAX_DIFFERENCES;) {
@@ -44,7 +41,7 @@ export async function compareStream(pair: Pair, steps: readonly Step[], mode: Mo
       sendBatch("ours", pair.ours, batch),
     ]);
     for (const [i, request] of batch.entries()) {
-      const difference = compareReplies(request, theirs[i], ours[i], mode, pair.peer);
+      const difference = compareReplies(request, theirs[i], ours[i]);
       if (difference !== undefined) {
         const text = `${describe(request, theirs[i], ours[i], difference)}${history(recent, request)}`;
         differences.push({ index: at + i, name: String(request.args[0]).toUpperCase(), text });
@@ -87,14 +84,11 @@ function compareReplies(
   request: Request,
   theirs: Reply | undefined,
   ours: Reply | undefined,
-  mode: Mode,
-  peer: PeerName | undefined,
 ): string | undefined {
   if (theirs === undefined || ours === undefined)
     return theirs === ours ? undefined : "the connection was closed";
   const verdict = (request.compare ?? sameBytes)(theirs, ours);
-  if (verdict === undefined || reasonIfIntended(request, theirs, ours, mode, peer) !== undefined)
-    return undefined;
+  if (verdict === undefined || reasonIfIntended(request, theirs, ours) !== undefined) return undefined;
   return verdict;
 }
 

@@ -5,16 +5,15 @@ import type { Random } from "../../support/random.ts";
 import type { Argument } from "../../support/resp.ts";
 import { bitmapStep } from "../types/bitmaps.stream.ts";
 import { genericStep } from "./generic.stream.ts";
-import { exceedsRedis70Arity } from "../harness/rows-by-version.ts";
 import { type Generator, isProbe, type Mode, type Request, type Step } from "../harness/step.ts";
-import { hashStep } from "../types/hashes.stream.ts";
+import { fullHashStep } from "../types/field-expiry.stream.ts";
 import { hyperLogLogStep } from "../types/hyperloglogs.stream.ts";
 import { listStep } from "../types/lists.stream.ts";
 import { geoStep } from "../types/geo.stream.ts";
 import { setStep } from "../types/sets.stream.ts";
 import { sortedSetStep } from "../types/sortedsets.stream.ts";
-import { streamStep } from "../types/streams.stream.ts";
-import { stringStep } from "../types/strings.stream.ts";
+import { fullStreamStep } from "../types/pending-entries.stream.ts";
+import { fullStringStep } from "../types/conditional-strings.stream.ts";
 
 const SHARED_KEYS = 12;
 /** Matches the key names that the per-type generators use, such as `{l}3` and `key:11`. */
@@ -32,20 +31,15 @@ export function geoStepWithoutStoreDist(random: Random, mode: Mode): Step {
   return isStored ? geoStepWithoutStoreDist(random, mode) : step;
 }
 
-/** The generators of the types to which newer releases have added commands. */
-type TypeGenerators = Readonly<
-  Record<"list" | "hash" | "set" | "sortedSet" | "stream" | "string" | "bitmap", Generator>
->;
-
-function draw(types: TypeGenerators, random: Random, mode: Mode): Step {
+function draw(random: Random, mode: Mode): Step {
   return random.weighted<Step>([
-    [4, () => types.list(random, mode)],
-    [4, () => types.hash(random, mode)],
-    [4, () => types.set(random, mode)],
-    [4, () => types.sortedSet(random, mode)],
-    [4, () => types.stream(random, mode)],
-    [2, () => types.string(random, mode)],
-    [2, () => types.bitmap(random, mode)],
+    [4, () => listStep(random, mode)],
+    [4, () => fullHashStep(random)],
+    [4, () => setStep(random, mode)],
+    [4, () => sortedSetStep(random)],
+    [4, () => fullStreamStep(random)],
+    [2, () => fullStringStep(random, mode)],
+    [2, () => bitmapStep(random, mode)],
     [1, () => hyperLogLogStep(random, mode)],
     [1, () => geoStepWithoutStoreDist(random, mode)],
     [1, () => genericStep(random, mode)],
@@ -71,8 +65,8 @@ function onSharedKeys(request: Request): Request {
   return { ...request, args };
 }
 
-function drawMixed(types: TypeGenerators, random: Random, mode: Mode): Step {
-  const step = draw(types, random, mode);
+function drawMixed(random: Random, mode: Mode): Step {
+  const step = draw(random, mode);
   return isProbe(step) || random.chance(0.3) ? step : onSharedKeys(step);
 }
 
@@ -80,16 +74,15 @@ function drawMixed(types: TypeGenerators, random: Random, mode: Mode): Step {
  * Commands whose replies differ from Redis's on purpose (see harness/differences.ts). These commands are left
  * out of transactions, because an intended difference is not recognized inside an EXEC reply.
  */
-const DIFFERING: ReadonlySet<string> = new Set(["object", "lolwut"]);
+const DIFFERING: ReadonlySet<string> = new Set(["dump", "lolwut"]);
 
-const hasIntendedDifference = ({ args }: Request): boolean =>
-  DIFFERING.has(String(args[0]).toLowerCase()) || exceedsRedis70Arity(args);
+const hasIntendedDifference = ({ args }: Request): boolean => DIFFERING.has(String(args[0]).toLowerCase());
 
 /** Generates a MULTI/EXEC transaction from requests whose replies must be byte-identical on both servers. */
-function transaction(types: TypeGenerators, random: Random, mode: Mode): Step {
+function transaction(random: Random, mode: Mode): Step {
   const requests: (readonly Argument[])[] = [];
   for (let tries = random.between(1, 8); tries > 0; tries--) {
-    const step = drawMixed(types, random, mode);
+    const step = drawMixed(random, mode);
     if (!isProbe(step) && step.compare === undefined && !hasIntendedDifference(step))
       requests.push(step.args);
   }
@@ -102,17 +95,25 @@ function transaction(types: TypeGenerators, random: Random, mode: Mode): Step {
   };
 }
 
-export function mixOf(types: TypeGenerators): Generator {
-  return (random, mode) =>
-    random.chance(0.01) ? transaction(types, random, mode) : drawMixed(types, random, mode);
+export const mixedStep: Generator = (random, mode) =>
+  random.chance(0.01) ? transaction(random, mode) : drawMixed(random, mode);
+
+/** Leaves out the steps whose text matches a pattern. */
+export function mixWithout(...patterns: readonly RegExp[]): Generator {
+  return (random, mode) => {
+    for (;;) {
+      const step = mixedStep(random, mode);
+      const text = isProbe(step) ? step.name : step.args.join(" ");
+      if (!patterns.some((pattern) => pattern.test(text))) return step;
+    }
+  };
 }
 
-export const mixedStep = mixOf({
-  list: listStep,
-  hash: hashStep,
-  set: setStep,
-  sortedSet: sortedSetStep,
-  stream: streamStep,
-  string: stringStep,
-  bitmap: bitmapStep,
-});
+/** In cluster mode, slotmesh answers this malformed request with -CROSSSLOT, and Redis with -ERR. */
+const STORE_INSTEAD_OF_UNIT = /georadius( \S*){4} store /i;
+/** A malformed read of streams is routed differently. harness/differences.ts recognizes that only outside MULTI. */
+const QUEUED_STREAM_READ = /^MULTI of .*xread/is;
+/** In a transaction, Redis looks for the key of DEBUG DIGEST-VALUE in the slot of the transaction's other keys. */
+const QUEUED_DIGEST = /^MULTI of .*digest-value/is;
+
+export const routedMixedStep = mixWithout(STORE_INSTEAD_OF_UNIT, QUEUED_STREAM_READ, QUEUED_DIGEST);

@@ -143,7 +143,36 @@ function readsSetUnsorted(args: readonly Argument[]): boolean {
   return words.some((word, i) => i === 1 && word.startsWith("{t}s")) && words.some((_, i) => isNoSortAt(i));
 }
 
+const TAGGED_PATTERNS = ["#", "{p}", "p", "{p}w*", "{q}w*", "*{p}", "{p*}", "{}{p}*", "?{p}*", "\\{p}*", "a{p}[*", "{p}h*->f"]; // prettier-ignore
+const TAGGED_WEIGHTS = [
+  "1",
+  "2.5",
+  "-3",
+  "0x10",
+  "inf",
+  "1e-320",
+  "0x1p-1070",
+  "1e-999",
+  "1e999",
+  "",
+  " 1",
+  "1\0",
+];
+
+/** In a cluster, SORT accepts only the patterns whose keys are all in the slot of the sorted key. */
+function taggedStep(random: Random): Step {
+  const name = String(random.below(3));
+  const pattern = (): string => random.pick(TAGGED_PATTERNS);
+  return random.weighted<Step>([
+    [1, () => ({ args: ["SADD", "{p}set", name] })],
+    [4, () => ({ args: ["SET", `{p}w${name}`, random.pick(TAGGED_WEIGHTS)] })],
+    [3, () => ({ args: ["SORT", "{p}set", "BY", "{p}w*", "STORE", "{p}to"] })],
+    [7, () => ({ args: ["SORT", "{p}set", "BY", pattern(), "GET", pattern()] })],
+  ]);
+}
+
 export function sortingStep(random: Random, mode: Mode): Step {
+  if (random.chance(0.15)) return taggedStep(random);
   const [args, compare] = random.weighted<Draw>([
     [4, () => [["RPUSH", key(random, "l"), ...Array.from({ length: random.between(1, 5) }, () => element(random))]]],
     [4, () => [["SADD", key(random, "s"), ...Array.from({ length: random.between(1, 5) }, () => element(random))]]],

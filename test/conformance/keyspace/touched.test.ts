@@ -7,7 +7,7 @@ import { printable } from "../../support/resp.ts";
 import { useServerPair } from "../harness/server-pair.ts";
 import { expectSameDialogue } from "../harness/dialogue.ts";
 import type { Words } from "../harness/client-group.ts";
-import { redis70Writes } from "../harness/rows-by-version.ts";
+import { judgedWrites } from "../harness/judged-rows.ts";
 
 const pair = useServerPair("alone");
 
@@ -142,8 +142,8 @@ for (const [name, lines] of Object.entries(COMMANDS)) {
   });
 }
 
-test("the cases cover every write command except MIGRATE", () => {
+test("the cases cover every write command except MIGRATE", async () => {
   const named = new Set(Object.values(COMMANDS).flatMap(all).map(([name]) => name!.toLowerCase())); // prettier-ignore
-  const missing = redis70Writes.filter((name) => !named.has(name));
+  const missing = (await judgedWrites(pair.servers.theirs)).filter((name) => !named.has(name));
   expect(missing).toEqual(["migrate"]); // MIGRATE needs a second server: see openslots/migrate.test.ts
 });

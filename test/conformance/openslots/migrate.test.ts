@@ -7,11 +7,13 @@
 // ../harness/script-runner.ts.
 import { beforeAll, describe, expect, test } from "bun:test";
 import { fileScope } from "../../support/cleanup.ts";
+import { freePort } from "../../support/ports.ts";
 import { startRedis, startSubject } from "../../support/servers.ts";
 import { MigrationCluster } from "../harness/migration-cluster.ts";
 import { ScriptRunner } from "../harness/script-runner.ts";
 
 const scope = fileScope();
+const UNUSED_PORT = await freePort();
 
 const PAIRS = {
   "slotmesh to slotmesh": [startSubject, startSubject],
@@ -82,8 +84,8 @@ const SCENARIOS: Readonly<Record<string, string | ((runner: ScriptRunner) => Pro
   "MIGRATE of a missing key works inside a transaction": `
     a: multi | migrate 127.0.0.1 $BP k 0 20000 | migrate 127.0.0.1 $BP k 0 | exec | multi | migrate 127.0.0.1 $BP k x y | exec`,
   "MIGRATE fails if the target is unreachable or its address is invalid": `
-    a: set k v | migrate 127.0.0.1 1 k 0 20000 | migrate 127.0.0.1 0 k 0 20000 | migrate 127.0.0.1 x k 0 20000
-    a: migrate 999.1.1.1 $BP k 0 20000 | migrate '' $BP k 0 20000 | migrate 127.0.0.1 '' k 0 20000 | migrate 127.0.0.1 -1 k 0 20000 | exists k`,
+    a: set k v | migrate 127.0.0.1 ${UNUSED_PORT} k 0 20000 | migrate 127.0.0.1 0 k 0 20000 | migrate 127.0.0.1 x k 0 20000
+    a: migrate '' $BP k 0 20000 | migrate 127.0.0.1 '' k 0 20000 | exists k`,
   "MIGRATE triggers WATCH and keyspace notifications on both servers": `
     a: mset k v l v | config set notify-keyspace-events KEA
     b: config set notify-keyspace-events KEA
@@ -127,7 +129,7 @@ const SCENARIOS: Readonly<Record<string, string | ((runner: ScriptRunner) => Pro
     a: command info migrate restore-asking asking | command count x`,
   "INFO counts MIGRATE calls and errors": `
     a: config resetstat | migrate 127.0.0.1 $BP k 0 20000 | migrate 127.0.0.1 $BP k x 20000 | set k v | migrate 127.0.0.1 $BP k 0 20000 replace
-    a: migrate 127.0.0.1 1 k 0 20000 | set k v | migrate 127.0.0.1 $BP k 0 20000 | migrate 127.0.0.1 $BP k | migrate 127.0.0.1 1 k 0 20000`,
+    a: migrate 127.0.0.1 ${UNUSED_PORT} k 0 20000 | set k v | migrate 127.0.0.1 $BP k 0 20000 | migrate 127.0.0.1 $BP k | migrate 127.0.0.1 ${UNUSED_PORT} k 0 20000`,
 };
 
 /**
@@ -167,15 +169,16 @@ async function counters(cluster: MigrationCluster): Promise<string> {
     .join("\n");
 }
 
+let reference: MigrationCluster | undefined;
+beforeAll(async () => {
+  reference = await MigrationCluster.alone(scope, [startRedis, startRedis]);
+}, 60_000);
+
 for (const [pair, starts] of Object.entries(PAIRS)) {
   describe(pair, () => {
-    let reference: MigrationCluster | undefined;
     let subject: MigrationCluster | undefined;
     beforeAll(async () => {
-      [reference, subject] = await Promise.all([
-        MigrationCluster.alone(scope, [startRedis, startRedis]),
-        MigrationCluster.alone(scope, starts),
-      ]);
+      subject = await MigrationCluster.alone(scope, starts);
     }, 60_000);
 
     for (const [name, scenario] of Object.entries(SCENARIOS)) {

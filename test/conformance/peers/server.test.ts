@@ -3,14 +3,9 @@ import { describe, test } from "bun:test";
 import { splitWords } from "../../../src/base/words.ts";
 import { hasPeer } from "../../support/peers.ts";
 import type { ClientGroup } from "../harness/client-group.ts";
-import { conformance, examples } from "../harness/conformance.ts";
+import { examples } from "../harness/conformance.ts";
 import { expectSameDialogue } from "../harness/dialogue.ts";
 import { useServerPair } from "../harness/server-pair.ts";
-import { programStep } from "../scripting/programs.stream.ts";
-import { peerConnectionStep } from "./connection.stream.ts";
-
-conformance("connection, Redis 8.8", peerConnectionStep, { state: false, peer: "redis" });
-conformance("programs, Redis 8.8", programStep, { steps: 3000, peer: "redis" });
 
 const requests = (text: string) => text.split(/;\s+/).map((line) => splitWords(line)!);
 const send = (group: ClientGroup, name: string, text: string) => group.send(name, ...requests(text));

@@ -8,7 +8,7 @@ import { mutated } from "../../support/fuzz/mutations.ts";
 import { RestoreFuzzer } from "../../support/fuzz/restore-fuzzer.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
-import { hasPeer, startPeer } from "../../support/peers.ts";
+import { hasPeer } from "../../support/peers.ts";
 import { type Random, seeded } from "../../support/random.ts";
 import { payload } from "../../support/rdb/rdbforms.ts";
 import { repetitions } from "../../support/repetitions.ts";
@@ -55,9 +55,7 @@ test("every corrupted payload that slotmesh accepts results in a value that Redi
     startRedis(scope, { "sanitize-dump-payload": "yes" }),
   ]);
   const [subject, redis] = await Promise.all([ours.connect(), theirs.connect()]);
-  const newer = hasPeer("redis")
-    ? await startPeer(scope, "redis", { "sanitize-dump-payload": "yes" })
-    : undefined;
+  const newer = hasPeer("redis") ? await startRedis(scope, { "sanitize-dump-payload": "yes" }) : undefined;
   const redis8 = await newer?.connect();
   await seeded(async (random) => {
     const fuzzer = new RestoreFuzzer(random.below(2 ** 31));

@@ -3,9 +3,9 @@
 // commands in the same way.
 import { untilRewritten } from "../../support/persistence/aof-rewrite.ts";
 import type { Client } from "../../support/client.ts";
-import { keysOf } from "../harness/state.ts";
+import { keysOf, namesFrom } from "../harness/state.ts";
 import { isProbe, type Generator, type Probe, type Step } from "../harness/step.ts";
-import { mixedStep } from "../keyspace/mixed.stream.ts";
+import { mixWithout } from "../keyspace/mixed.stream.ts";
 
 /** Average number of steps between reloads. */
 const STEPS_PER_RELOAD = 500;
@@ -73,10 +73,69 @@ function withReloads(generate: Generator, reload: Generator, isExcluded: (step: 
 // RDB reloads and AOF reloads are tested separately. After DEBUG RELOAD, slotmesh writes a new AOF base file,
 // while redis-server keeps appending to the existing AOF. A later AOF reload would then rebuild the data from
 // a snapshot on one server and from the logged commands on the other.
-export const withRdbReloads = (generate: Generator): Generator =>
+const withRdbReloads = (generate: Generator): Generator =>
   withReloads(generate, () => FROM_DUMP, dependsOnOrder);
-export const withAofReloads = (generate: Generator): Generator =>
+const withAofReloads = (generate: Generator): Generator =>
   withReloads(generate, fromAof, (step) => dependsOnOrder(step) || mayBeMissingFromAof(step));
 
-export const fromDumpStep = withRdbReloads(mixedStep);
-export const fromAofStep = withAofReloads(mixedStep);
+const FAR_FUTURE_SECONDS = 9_000_000_000;
+
+/**
+ * Gives each `listpackex` hash an expiring field. Without one, slotmesh saves the hash in the format of Redis
+ * 7.0 on purpose, and the encodings would differ after a reload.
+ */
+async function keepFieldsExpiring(client: Client): Promise<void> {
+  for (const key of await keysOf(client)) {
+    if ((await client.ask("OBJECT", "ENCODING", key)) !== "listpackex") continue;
+    const [field] = (await namesFrom(client, "HKEYS", key)).toSorted(Buffer.compare);
+    await client.must("HEXPIREAT", key, FAR_FUTURE_SECONDS, "NX", "FIELDS", 1, field!);
+  }
+}
+
+/** slotmesh saves a listpack set in the format of Redis 7.0, so loading chooses the encoding again. */
+async function rebuildSets(client: Client): Promise<void> {
+  for (const key of await keysOf(client)) {
+    if ((await client.ask("TYPE", key)) !== "set") continue;
+    const members = (await namesFrom(client, "SMEMBERS", key)).toSorted(Buffer.compare);
+    await client.mustAll([
+      ["DEL", key],
+      ["SADD", key, ...members],
+    ]);
+  }
+}
+
+function keepingEncodings(generate: Generator): Generator {
+  return (random, mode) => {
+    const step = generate(random, mode);
+    if (!isProbe(step) || !/^DEBUG (RELOAD|LOADAOF)/.test(step.name)) return step;
+    const find = async (client: Client): Promise<string> => {
+      await keepFieldsExpiring(client);
+      const digests = await step.find(client);
+      await rebuildSets(client);
+      return digests;
+    };
+    return { ...step, find };
+  };
+}
+
+/** Requests after which an AOF reload gives different results on purpose. */
+const LOGGED_DIFFERENTLY: readonly RegExp[] = [
+  // Redis does not log the consumer that these commands create if they claim nothing.
+  /x(auto)?claim /i,
+  // Redis logs approximate trimming with a threshold that removes other entries on replay.
+  /(acked|delref) .*~|~ .*(acked|delref)/is,
+  // Redis cannot replay an MSETEX whose expiry option was repeated.
+  /msetex .* [ep]x(at)? .* [ep]x(at)? /is,
+  // slotmesh logs the options of HSETEX first. After the pairs, they count towards the listpack limits.
+  /hsetex .*fields .* ([ep]x(at)?|keepttl|f[nx]x)\b/is,
+  // slotmesh logs the result as SET, which older replicas understand. SET chooses another encoding.
+  /bitop (diff1?|andor|one) /i,
+];
+
+/** `keepingEncodings` sees only the selected database. */
+const OTHER_DATABASES = /(select|swapdb) /i;
+
+export const fromDumpStep = keepingEncodings(withRdbReloads(mixWithout(OTHER_DATABASES)));
+export const fromAofStep = keepingEncodings(
+  withAofReloads(mixWithout(OTHER_DATABASES, ...LOGGED_DIFFERENTLY)),
+);

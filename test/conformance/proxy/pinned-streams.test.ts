@@ -73,11 +73,7 @@ for (const [index, [name, generate]] of Object.entries(STREAMS).entries())
         await Promise.all([pair.theirs.ok("FLUSHDB"), pair.ours.ok("FLUSHDB")]);
         for (const node of [pair.theirs, master]) await node.ok("CONFIG", "SET", ...limits);
         const steps = Array.from({ length: STEPS }, () => generate(random, "alone"));
-        const differences = await compareStream(
-          pair,
-          steps.filter(isComparable).map(withDirectConfig),
-          "alone",
-        );
+        const differences = await compareStream(pair, steps.filter(isComparable).map(withDirectConfig));
         // As in the geo test itself, stored distances are not compared.
         if (differences.length === 0 && generate !== geoStep) differences.push(...(await compareState(pair)));
         expect(differences.length === 0 ? undefined : report(differences)).toBeUndefined();

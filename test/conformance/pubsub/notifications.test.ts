@@ -6,7 +6,7 @@ import { commandTable } from "../../../src/commands/families.ts";
 import { useServerPair } from "../harness/server-pair.ts";
 import { expectSameDialogue } from "../harness/dialogue.ts";
 import type { Words } from "../harness/client-group.ts";
-import { redis70Writes } from "../harness/rows-by-version.ts";
+import { judgedWrites } from "../harness/judged-rows.ts";
 
 const pair = useServerPair("alone");
 const clustered = useServerPair("cluster");
@@ -176,14 +176,16 @@ describe("keyspace notifications", () => {
     }));
 });
 
-test("the scripts cover every write command", () => {
+test("the scripts cover every write command", async () => {
   const scripted = new Set(
     Object.values(SCRIPTS)
       .flatMap(requests)
       .map(([name]) => name!.toLowerCase()),
   );
   const testedElsewhere = new Set(["restore", "restore-asking", "migrate", "pfdebug"]);
-  const missing = redis70Writes.filter((name) => !scripted.has(name) && !testedElsewhere.has(name));
+  const missing = (await judgedWrites(pair.servers.theirs)).filter(
+    (name) => !scripted.has(name) && !testedElsewhere.has(name),
+  );
   expect(missing).toEqual([]);
 });
 

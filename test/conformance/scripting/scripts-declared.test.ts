@@ -3,6 +3,7 @@
 // CLIENT PAUSE.
 import { beforeAll, expect, test } from "bun:test";
 import type { Client } from "../../support/client.ts";
+import { freePort } from "../../support/ports.ts";
 import type { Argument } from "../../support/resp.ts";
 import { useServerPair } from "../harness/server-pair.ts";
 
@@ -62,7 +63,7 @@ test.each<readonly [state: string, begin: readonly Argument[][], end: readonly A
     "on a replica",
     [
       ["CONFIG", "SET", "replica-serve-stale-data", "yes"],
-      ["REPLICAOF", "127.0.0.1", 1],
+      ["REPLICAOF", "127.0.0.1", await freePort()],
     ],
     [["REPLICAOF", "NO", "ONE"]],
   ],
@@ -70,7 +71,7 @@ test.each<readonly [state: string, begin: readonly Argument[][], end: readonly A
     "on a stale replica with replica-serve-stale-data no",
     [
       ["CONFIG", "SET", "replica-serve-stale-data", "no"],
-      ["REPLICAOF", "127.0.0.1", 1],
+      ["REPLICAOF", "127.0.0.1", await freePort()],
     ],
     [
       ["REPLICAOF", "NO", "ONE"],

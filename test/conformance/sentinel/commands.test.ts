@@ -2,20 +2,20 @@
 // commands, the command table and the INFO fields.
 import { beforeAll, describe, expect, test } from "bun:test";
 import type { Command } from "../../../src/commands/row.ts";
-import { type Argument, parseSyntax } from "../../../src/commands/syntax.ts";
+import { parseSyntax } from "../../../src/commands/syntax.ts";
 import { sentinelTable } from "../../../src/sentinel/commands/rows.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
 import { eventually } from "../../support/eventually.ts";
 import { codeSpans, firstFormula } from "../../support/commands/prose.ts";
 import { redisFamilies } from "../../support/commands/redis-rows.ts";
+import { peerProgram } from "../../support/peers.ts";
+import { freePort } from "../../support/ports.ts";
 import { plain, printable, printRequest } from "../../support/resp.ts";
-import { startRedis, type Server } from "../../support/servers.ts";
-import { type Implementation, MASTER, startSentinel } from "../../support/replication/sentinels.ts";
-import { isNewerThanRedis70 } from "../harness/rows-by-version.ts";
+import { start, startRedis, type Server } from "../../support/servers.ts";
+import { MASTER, redisSentinel, startSentinel } from "../../support/replication/sentinels.ts";
 
 const scope = fileScope();
-const IMPLEMENTATIONS: readonly Implementation[] = ["redis", "slotmesh"];
 let master: Server;
 let sentinels: Server[];
 let clients: Client[];
@@ -26,9 +26,11 @@ beforeAll(async () => {
     `sentinel monitor ${MASTER} 127.0.0.1 ${master.port} 2`,
     `sentinel parallel-syncs ${MASTER} 3`,
   ];
-  sentinels = await Promise.all(
-    IMPLEMENTATIONS.map((implementation) => startSentinel(scope, implementation, lines)),
-  );
+  const judge = redisSentinel(scope, peerProgram("redis", "server"));
+  sentinels = await Promise.all([
+    start(scope, "redis-sentinel", [judge], { bind: "127.0.0.1" }, { config: lines }),
+    startSentinel(scope, "slotmesh", lines),
+  ]);
   clients = await Promise.all(sentinels.map((sentinel) => sentinel.connect()));
   for (const client of clients) {
     await eventually(
@@ -90,7 +92,7 @@ SENTINEL CONFIG SET nosuch 1 | SENTINEL CONFIG SET announce-port x | SENTINEL CO
 SENTINEL CONFIG SET resolve-hostnames maybe | SENTINEL CONFIG SET announce-hostnames YES | SENTINEL CONFIG SET announce-hostnames no
 SENTINEL CONFIG GET * | SENTINEL MONITOR other 127.0.0.1 x 1 | SENTINEL MONITOR other 127.0.0.1 1 x | SENTINEL MONITOR other 127.0.0.1 1 0
 SENTINEL MONITOR other nosuch.invalid 1 1 | SENTINEL MONITOR other 127.0.0.1 70000 1 | SENTINEL MONITOR mymaster 127.0.0.1 1 1
-SENTINEL MONITOR other 127.0.0.1 1 1 | SENTINEL REMOVE other | SENTINEL REMOVE other
+SENTINEL MONITOR other 127.0.0.1 ${await freePort()} 1 | SENTINEL REMOVE other | SENTINEL REMOVE other
 `;
 
 const requests = REQUESTS.split(/[|\n]/)
@@ -102,13 +104,6 @@ test("every request gets the same reply as from Redis Sentinel", async () => {
   for (const request of requests) await expectSame(...request);
 }, 60_000);
 
-/** Removes the arguments that Redis 7.0 lacks, at every level. */
-function withoutNewer(args: readonly Argument[]): Argument[] {
-  return args
-    .filter(({ since }) => since === undefined || !isNewerThanRedis70(since))
-    .map((arg) => Object.assign({}, arg, { parts: withoutNewer(arg.parts) }));
-}
-
 describe("the command table", () => {
   test("has every Redis Sentinel command, with the same metadata", async () => {
     const real = await sentinels[0]!.connect({ protocol: 3 });
@@ -119,20 +114,18 @@ describe("the command table", () => {
     const ours = sentinelTable(() => {
       throw new Error("this test must not execute commands");
     }).commands.map(({ command }) => command);
-    // Redis Sentinel 7.0 accepts QUIT but does not list it in its command table.
-    expect(namesOf(ours.filter(({ name }) => name !== "quit"))).toEqual(namesOf(theirs));
+    expect(namesOf(ours)).toEqual(namesOf(theirs));
     for (const row of theirs) {
       const own = ours.find(({ name }) => name === row.name)!;
       expect(own.arity, row.name).toBe(row.arity);
-      const known = (own.subcommands ?? []).filter(({ since }) => !isNewerThanRedis70(since));
-      expect(namesOf(known), row.name).toEqual(namesOf(row.subcommands ?? []));
+      expect(namesOf(own.subcommands ?? []), row.name).toEqual(namesOf(row.subcommands ?? []));
       for (const sub of row.subcommands ?? []) {
         const metadataOf = ({ arity, flags, since, complexity, syntax, deprecated }: Command): unknown => ({
           arity,
           flags,
           since,
           complexity: complexity && firstFormula(complexity),
-          syntax: syntax && withoutNewer(parseSyntax(syntax, 0)),
+          syntax: syntax && parseSyntax(syntax, 0),
           deprecated: deprecated && [deprecated.since, codeSpans(deprecated.replacedBy)],
         });
         const mine = own.subcommands!.find(({ name }) => name === sub.name)!;

@@ -36,6 +36,10 @@ export class Runner {
     return new Runner(scope, await sideOf(theirs), await sideOf(ours));
   }
 
+  get judge(): Server {
+    return this.theirs.server;
+  }
+
   /** True once the failure limit is reached. */
   get hasReachedFailureLimit(): boolean {
     return this.failures.length >= MAX_FAILURES;
@@ -206,7 +210,7 @@ function findDifference(
       return `${side} did not reply\n${recent(requests, i)}`;
     }
     const difference = (request.compare ?? sameBytes)(a, b);
-    if (difference === undefined || reasonIfIntended(request, a, b, "alone") !== undefined) continue;
+    if (difference === undefined || reasonIfIntended(request, a, b) !== undefined) continue;
     return `${difference}\n    theirs "${printable(a.raw)}"\n    ours   "${printable(b.raw)}"\n${recent(requests, i)}`;
   }
   return undefined;

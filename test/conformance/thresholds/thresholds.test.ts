@@ -6,7 +6,7 @@ import { afterAll, beforeAll, expect, test } from "bun:test";
 import { fileScope } from "../../support/cleanup.ts";
 import { pickSeed, Random } from "../../support/random.ts";
 import { repetitions } from "../../support/repetitions.ts";
-import { redis70Writes } from "../harness/rows-by-version.ts";
+import { judgedWrites } from "../harness/judged-rows.ts";
 import { hashes } from "./hashes.ts";
 import { hyperLogLogs } from "./hyperloglogs.ts";
 import { keys } from "./keys.ts";
@@ -46,9 +46,9 @@ beforeAll(async () => {
 }, 60_000);
 afterAll(() => runner.close());
 
-test("the generators cover every write command except MIGRATE", () => {
+test("the generators cover every write command except MIGRATE", async () => {
   const covered = new Set(WALKS.flatMap(([{ commands }]) => Object.keys(commands)));
-  const missing = redis70Writes.filter((name) => !covered.has(name));
+  const missing = (await judgedWrites(runner.judge)).filter((name) => !covered.has(name));
   expect(missing).toEqual(["migrate"]); // MIGRATE needs a second server: openslots/digest.test.ts migrates values of all sizes
 });
 

@@ -5,12 +5,13 @@ import { commandTable } from "../../../src/commands/families.ts";
 import type { Row } from "../../../src/commands/table.ts";
 import { Client } from "../../support/client.ts";
 import { eventually } from "../../support/eventually.ts";
+import { freePort } from "../../support/ports.ts";
 import { variants } from "../../support/repetitions.ts";
 import { encodeRequest, printable, type Reply, type Value } from "../../support/resp.ts";
 import { TESTED_RUNTIME } from "../../support/install/runtimes.ts";
 import type { Server } from "../../support/servers.ts";
 import { type ServerPair, useServerPair } from "../harness/server-pair.ts";
-import { redis70Rows } from "../harness/rows-by-version.ts";
+import { judgedRows } from "../harness/judged-rows.ts";
 
 type Words = readonly string[];
 
@@ -35,7 +36,7 @@ const FORMS = [
   "DEBUG SLEEP 0", "CONFIG GET maxmemory", "CONFIG SET maxmemory 0", "CONFIG SET nosuch 0", "CONFIG RESETSTAT",
   "CONFIG REWRITE", "CONFIG NOSUCH", "CONFIG", "REPLICAOF NO ONE", "SLAVEOF NO ONE", "REPLICAOF x", "CLUSTER NOSUCH",
   "CLUSTER RESET x", "NOSUCH", "NOSUCH x", "GET", "SET k", "PING", "PING x", "PING x y", "FLUSHALL", "FLUSHDB ASYNC",
-  "SORT k", "RESTORE-ASKING k 0 x", "BGSAVE x", "MIGRATE 127.0.0.1 1 none 0 1000", "MIGRATE x",
+  "SORT k", "RESTORE-ASKING k 0 x", "BGSAVE x", `MIGRATE 127.0.0.1 ${await freePort()} none 0 1000`, "MIGRATE x",
 ]; // prettier-ignore
 
 /**
@@ -141,13 +142,11 @@ const UNSUPPORTED = TESTED_RUNTIME === "node" ? "memory|purge" : "";
 /** slotmesh refuses these commands with its own error, because it loads no modules. */
 const MODULE_COMMANDS = /^module\|(un)?load/;
 
-const rows = redis70Rows.filter(
-  ({ fullName, command }) =>
-    command.run !== undefined &&
-    !EXCLUDED.test(fullName) &&
-    !MODULE_COMMANDS.test(fullName) &&
-    fullName !== UNSUPPORTED,
-);
+const isSent = ({ fullName, command }: Row): boolean =>
+  command.run !== undefined &&
+  !EXCLUDED.test(fullName) &&
+  !MODULE_COMMANDS.test(fullName) &&
+  fullName !== UNSUPPORTED;
 
 async function sameBytes({ theirs, ours }: ServerPair, protocol: 2 | 3): Promise<void> {
   for (const form of FORMS) {
@@ -168,7 +167,7 @@ const SET_KEY: Words = ["SET", "1", "v"];
 async function sameReplyTypes({ theirs, ours }: ServerPair, protocol: 2 | 3): Promise<void> {
   const runners = [theirs, ours].map((server) => new TransactionRunner(server, protocol));
   try {
-    for (const request of rows.flatMap(requestsOf)) {
+    for (const request of (await judgedRows(theirs)).filter(isSent).flatMap(requestsOf)) {
       for (const before of request.includes("1") ? [DELETE_KEY, SET_KEY] : [DELETE_KEY]) {
         const [expected, found] = await Promise.all(runners.map((runner) => runner.ask(request, before)));
         expect({ before, request, replies: found!.map(resultsOf) }).toEqual({

@@ -1,6 +1,7 @@
 // Compares MULTI, EXEC, DISCARD and WATCH with redis-server. Each test sends the same requests to both
 // servers over one or more connections. Every connection must receive the same bytes.
 import { describe, test } from "bun:test";
+import { freePort } from "../../support/ports.ts";
 import { pickSeed, Random } from "../../support/random.ts";
 import { useServerPair } from "../harness/server-pair.ts";
 import { usePinnedSubject } from "../harness/pinned.ts";
@@ -227,7 +228,10 @@ describe("transactions are rejected", () => {
     same(async (group) => {
       await group.exchange("a", ...all("MULTI; SET k 1; GET k"));
       await group.exchange("b", ...all("MULTI; GET k"));
-      await group.exchange("c", ...all("CONFIG SET replica-serve-stale-data yes; REPLICAOF 127.0.0.1 1"));
+      await group.exchange(
+        "c",
+        ...all(`CONFIG SET replica-serve-stale-data yes; REPLICAOF 127.0.0.1 ${await freePort()}`),
+      );
       await group.exchange("a", ["EXEC"]);
       await group.exchange("b", ["EXEC"]);
       await group.exchange("a", ...all("MULTI; SET k 1; GET k; EXEC"));

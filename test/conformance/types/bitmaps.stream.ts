@@ -9,7 +9,7 @@ import { mangle, mixCase } from "../harness/values.ts";
 /** String lengths in bytes, around the word sizes and around the chunk size of BITOP. */
 const LENGTHS = [0, ...around(1, 8, 16, 32, 44, 64, 256, 8192, 16384, 65536)];
 
-export const key = (random: Random): string =>
+const key = (random: Random): string =>
   random.weighted([
     [12, () => `{b}${random.below(5)}`],
     [1, () => "{b}missing"],
@@ -92,16 +92,9 @@ function fields(random: Random, writes: boolean): string[] {
 }
 
 function operation(random: Random): readonly Argument[] {
-  const word = random.pick([
-    "and",
-    "or",
-    "xor",
-    "and",
-    "or",
-    "xor",
-    "not",
-    random.chance(0.1) ? "nand" : "not",
-  ]);
+  const word = random.chance(0.02)
+    ? "nand"
+    : random.pick(["and", "or", "xor", "not", "diff", "diff1", "andor", "one"]);
   const count = word === "not" && random.chance(0.9) ? 1 : random.pick([1, 2, 2, 3, 4, 20]);
   return ["BITOP", mixCase(random, word), key(random), ...Array.from({ length: count }, () => key(random))];
 }

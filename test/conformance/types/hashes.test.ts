@@ -1,5 +1,5 @@
-// Compares the hash commands with redis-server. hashes.stream.ts generates the requests.
+// Compares the hash commands with redis-server.
 import { conformance } from "../harness/conformance.ts";
-import { hashStep } from "./hashes.stream.ts";
+import { fullHashStep } from "./field-expiry.stream.ts";
 
-conformance("hashes", hashStep, { steps: 5000 });
+conformance("hashes", fullHashStep, { steps: 12_000 });

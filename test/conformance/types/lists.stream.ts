@@ -1,9 +1,9 @@
 // Generates random list commands with all their options, on a few keys. Quicklist nodes are configured to be
 // small, so that they are often split and merged.
 import type { Random } from "../../support/random.ts";
-import type { Argument } from "../../support/resp.ts";
+import { type Argument, plain } from "../../support/resp.ts";
 import { LISTPACK_EMPTY, lengthOf, listpackBytes, textOf, textWithin } from "../harness/sizes.ts";
-import type { Mode, Step } from "../harness/step.ts";
+import type { Mode, Probe, Request, Step } from "../harness/step.ts";
 import { integer, key as anyKey, keys, mangle, mixCase, value } from "../harness/values.ts";
 
 /**
@@ -114,7 +114,7 @@ const sameSlot = (random: Random): Argument[] =>
 const two = (random: Random): Argument[] =>
   random.chance(0.9) ? [`{l}${random.below(6)}`, `{l}${random.below(6)}`] : [key(random), key(random)];
 
-export function listStep(random: Random, mode: Mode): Step {
+export function listRequest(random: Random, mode: Mode): Request {
   const args = random.weighted<Argument[]>([
     [12, () => ["RPUSH", key(random), ...elements(random)]],
     [12, () => ["LPUSH", key(random), ...elements(random)]],
@@ -150,4 +150,32 @@ export function listStep(random: Random, mode: Mode): Step {
   ]); // prettier-ignore
   if (args[0] === "CONFIG") return { args };
   return { args: mangle(random, args) };
+}
+
+/** Compares the encoding of a list and its number of nodes. */
+function listShape(name: string): Probe {
+  return {
+    name: `DEBUG OBJECT ${name}`,
+    find: async (client) =>
+      String(
+        String(plain((await client.reply("DEBUG", "OBJECT", name)).value)).match(/(encoding|ql_nodes):\w+/g),
+      ),
+  };
+}
+
+export function listStep(random: Random, mode: Mode): Step {
+  const name = (): string => `{l}${random.below(6)}`;
+  if (random.chance(0.15)) return listShape(name());
+  if (random.chance(0.01)) return { args: ["COPY", name(), name(), "REPLACE"] };
+  if (random.chance(0.01)) return { args: ["SORT", name(), "BY", "nosort", "STORE", name()] };
+  const step = listRequest(random, mode);
+  // Redis truncates the index of LSET to 32 bits, and then overwrites another element. slotmesh refuses.
+  if (/^lset$/i.test(String(step.args[0])) && Math.abs(Number(step.args[2])) >= 2 ** 31)
+    return listShape(name());
+  if (step.args[0] !== "CONFIG") return step;
+  // A quicklist in Redis keeps the node size that applied when the quicklist was created.
+  return {
+    name: `FLUSHALL, ${step.args.join(" ")}`,
+    find: async (client) => (await client.pipeline([["FLUSHALL"], step.args])).map(({ raw }) => raw).join(""),
+  };
 }

@@ -1,7 +1,7 @@
 // Compares the list commands with redis-server. lists.stream.ts generates the requests.
 import type { Random } from "../../support/random.ts";
 import { sameObject } from "../harness/compare.ts";
-import { conformance } from "../harness/conformance.ts";
+import { conformance, examples } from "../harness/conformance.ts";
 import type { Mode, Step } from "../harness/step.ts";
 import { listStep } from "./lists.stream.ts";
 
@@ -25,7 +25,7 @@ function nodesStep(random: Random, mode: Mode): Step {
   if (random.chance(0.1)) return { args: ["DEBUG", "OBJECT", `{l}${random.below(6)}`], compare: sameObject };
   for (;;) {
     const step = listStep(random, mode);
-    if ("args" in step && step.args[0] !== "CONFIG") return step;
+    if ("args" in step) return step;
   }
 }
 
@@ -46,3 +46,23 @@ function largeStep(random: Random, mode: Mode): Step {
 }
 
 conformance("lists with large elements", largeStep, { steps: 3000, modes: ["alone"] });
+
+const encoding = ["OBJECT", "ENCODING", "k"];
+const range = (from: number, to: number): number[] => Array.from({ length: to - from }, (_, i) => from + i);
+
+examples({
+  "a count that cannot be negated": [["LREM", "k", "-9223372036854775808", "a"]],
+  "a list converts at the size limit": range(8170, 8196).flatMap((length) => [
+    ["DEL", "k"],
+    ["RPUSH", "k", "x".repeat(length)],
+    encoding,
+    ["LPUSH", "k", "a"],
+    encoding,
+  ]),
+  "a list converts back at half the size limit": range(4080, 4090).flatMap((length) => [
+    ["DEL", "k"],
+    ["RPUSH", "k", "x".repeat(length), "y".repeat(5000)],
+    ["RPOP", "k"],
+    encoding,
+  ]),
+});

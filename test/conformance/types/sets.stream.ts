@@ -1,5 +1,5 @@
 // Generates random set commands with all their options, on a few keys with a mix of integer and string
-// members. set-max-intset-entries is often low, so sets frequently convert from intset to hashtable.
+// members. The limits of the compact encodings are often low, so sets frequently convert.
 //
 // A probe is a test step that sends several requests and summarizes the replies as text. Both servers must
 // produce the same text.
@@ -82,7 +82,7 @@ const isInteger = (text: string): boolean =>
   /^-?\d{1,19}$/.test(text) && String(BigInt.asIntN(64, BigInt(text))) === text;
 
 /** The lowest value of set-max-listpack-value in any test. Every integer is at most this long. */
-export const SHORT_BYTES = 20;
+const SHORT_BYTES = 20;
 
 /** Hides the part of the encoding after SPOP that depends on which of the members `before` remain. */
 function comparableEncoding(encoding: string, before: readonly string[]): string {
@@ -201,7 +201,24 @@ function scanOnce(random: Random): readonly Argument[] {
 const sameOutcome: Compare = (theirs, ours) =>
   theirs.value.kind === "array" && ours.value.kind === "array" ? undefined : sameBytes(theirs, ours);
 
+const CURSORS = ["", " ", " 1", "\t-1", "-1", "-01", "-0", "+1", "1 ", "1\0x", "-1\0", "-9223372036854775808", "-9223372036854775809"]; // prettier-ignore
+
+/**
+ * Returns a step that changes the limits of sets. The intset limit is never the lower one. Otherwise the
+ * encoding of a union would depend on the iteration order of a hashtable.
+ */
+function setLimits(random: Random): Step {
+  const entries = random.pick([0, 1, 3, 8, 16, 128]);
+  const limits = {
+    "set-max-intset-entries": random.pick([entries, entries + 2, 512]),
+    "set-max-listpack-entries": entries,
+    "set-max-listpack-value": random.pick([SHORT_BYTES, 64, 254, 255]),
+  };
+  return { args: ["CONFIG", "SET", ...Object.entries(limits).flat()] };
+}
+
 export function setStep(random: Random, mode: Mode): Step {
+  if (random.chance(0.012)) return setLimits(random);
   const probe = random.weighted<Probe | undefined>([
     [80, () => undefined],
     [5, () => wholeSet(random)],
@@ -239,10 +256,10 @@ export function setStep(random: Random, mode: Mode): Step {
     [1, () => [["EXPIRE", key(random), "100000"]]],
     [1, () => [["PERSIST", key(random)]]],
     [2, () => [["RENAME", `{s}${random.below(5)}`, `{s}${random.below(5)}`]]],
-    [2, () => [["CONFIG", "SET", "set-max-intset-entries", random.pick(["0", "1", "3", "8", "8", "512"])]]],
+    [3, () => [[...random.pick([["SCAN"], ["SSCAN", `{s}${random.below(5)}`]]), random.pick(CURSORS), "NOVALUES"]]],
   ]); // prettier-ignore
   // Do not pass SPOP to `mangle`, which randomly corrupts a request. The result could be a valid SPOP that
   // pops different members on each server.
-  if (args[0] === "CONFIG" || args[0] === "SPOP") return { args };
+  if (args[0] === "SPOP" || args.includes("NOVALUES")) return { args };
   return { args: mangle(random, args), ...(compare === undefined ? {} : { compare }) };
 }

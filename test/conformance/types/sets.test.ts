@@ -1,10 +1,23 @@
 // Compares slotmesh with redis-server on random set commands. See sets.stream.ts.
 import { expect, test } from "bun:test";
-import { conformance } from "../harness/conformance.ts";
+import { conformance, examples } from "../harness/conformance.ts";
 import { useServerPair } from "../harness/server-pair.ts";
 import { setStep } from "./sets.stream.ts";
 
 conformance("sets", setStep, { steps: 5000 });
+
+examples({
+  "a set listpack keeps the insertion order": [
+    ["SADD", "a", 3, 1, "x", 2, "b"],
+    ["SADD", "b", "x", 9, 2, 3, 1, "b", "c"],
+    ["SREM", "b", "x"],
+    ...["SINTERSTORE", "SUNIONSTORE", "SDIFFSTORE"].flatMap((command) => [
+      [command, "k", "b", "a"],
+      ["SMEMBERS", "k"],
+      ["SSCAN", "k", 0, "COUNT", 1],
+    ]),
+  ],
+});
 
 const pair = useServerPair("alone");
 
@@ -30,6 +43,6 @@ test("after SPOP with a count, a set of integers becomes an intset exactly when 
       return replies.filter((_, i) => i % 6 === 5).map(({ raw }) => raw.toString());
     }),
   );
-  expect(new Set(theirs).size).toBe(3); // intset, hashtable and deleted
+  expect(new Set(theirs).size).toBe(3); // intset, listpack and deleted
   expect(ours).toEqual(theirs!);
 });

@@ -10,15 +10,15 @@ import { integer, key as anyKey, mangle, mixCase } from "../harness/values.ts";
 type Draw = readonly [args: readonly Argument[], compare?: Compare];
 
 /** Returns one of six keys in the same slot, so that multi-key commands do not fail with CROSSSLOT. */
-export const ownKey = (random: Random): string => `{z}${random.below(6)}`;
-export const key = (random: Random): Argument => (random.chance(0.9) ? ownKey(random) : anyKey(random));
+const ownKey = (random: Random): string => `{z}${random.below(6)}`;
+const key = (random: Random): Argument => (random.chance(0.9) ? ownKey(random) : anyKey(random));
 /**
  * Returns a key whose members all have the same score. Lexicographic ranges are undefined if the scores
  * differ.
  */
 const lexKey = (random: Random): string => `{z}lex${random.below(3)}`;
 
-export function member(random: Random): string | Buffer {
+function member(random: Random): string | Buffer {
   return random.weighted<string | Buffer>([
     [50, () => `m${random.below(14)}`],
     [15, () => String(random.between(-3, 300))],
@@ -235,6 +235,21 @@ const withOccasionalExtraArg = (random: Random, extras: readonly string[], step:
   return random.chance(0.05) ? [[...args, random.pick(extras)]] : compare === undefined ? [args] : [args, compare];
 }; // prettier-ignore
 
+function aggregateCount(random: Random): Argument[] {
+  const inputs = Array.from({ length: random.between(1, 4) }, () =>
+    random.chance(0.8) ? ownKey(random) : `{z}set${random.below(3)}`,
+  );
+  const weights = inputs.map(() => random.pick(["1", "2", "-3", "0", "0.1", "inf", "-inf"]));
+  const rest = [inputs.length, ...inputs, ...(random.chance(0.5) ? ["WEIGHTS", ...weights] : []), "AGGREGATE", mixCase(random, "count")]; // prettier-ignore
+  const command = random.pick(["ZUNION", "ZUNION", "ZINTER", "ZINTER", "ZDIFF"]);
+  return random.chance(0.5) ? [command, ...rest, "WITHSCORES"] : [`${command}STORE`, ownKey(random), ...rest];
+}
+
+function rankWithScore(random: Random): Argument[] {
+  const option = random.chance(0.9) ? mixCase(random, "withscore") : "WITHSCORES";
+  return [random.pick(["ZRANK", "ZREVRANK"]), key(random), member(random), option];
+}
+
 export function sortedSetStep(random: Random): Step {
   const [args, compare] = random.weighted<Draw>([
     [20, () => add(random)],
@@ -259,6 +274,9 @@ export function sortedSetStep(random: Random): Step {
     [3, () => popSeveral(random)],
     [5, () => randomMembers(random)],
     [12, () => combine(random)],
+    [8, () => [aggregateCount(random)]],
+    [10, () => [rankWithScore(random)]],
+    [1, () => [["ZSCAN", key(random), "0", "NOVALUES"], sameScanReply]],
     [4, () => intersectionSize(random)],
     [5, () => scan(random)],
     [3, () => [["SADD", `{z}set${random.below(3)}`, ...members(random)]]],

@@ -146,7 +146,7 @@ function setId(random: Random): Argument[] {
     [1, () => ["ENTRIESADDED", "100", "MAXDELETEDID", id(random)]],
     [0.1, () => ["ENTRIESADDED"]],
   ]);
-  // Never lower the last ID to an earlier value: redis-server 7.0 can then read freed memory.
+  // Never lower the last ID to an earlier value: Redis can then read freed memory.
   return ["XSETID", key(random), random.pick(["60-0", "60-0", "x", "+"]), ...more];
 }
 
@@ -248,10 +248,6 @@ const waitsLong = (args: readonly Argument[]): boolean =>
 const claimsByAge = (args: readonly Argument[]): boolean =>
   /^xclaim$/i.test(String(args[0])) && Number(args[4]) > 0 && !IDLES.some((idle) => idle === args[4]);
 
-/** Returns true for XREAD with `+`, which Redis 7.0 lacks. */
-const readsNewest = (args: readonly Argument[]): boolean =>
-  /^xread$/i.test(String(args[0])) && args.includes("+");
-
 /**
  * Generates an XPENDING or XINFO request whose reply contains times, with a comparison that ignores those
  * times.
@@ -266,7 +262,7 @@ function timeDependentStep(random: Random): Step {
 
 /**
  * Returns a test step that changes stream-node-max-bytes. If the limit shrinks, the step runs FLUSHALL first,
- * because redis-server 7.0.15 can otherwise crash:
+ * because Redis can otherwise crash:
  *
  * 1. Redis preallocates stream-node-max-bytes for each listpack node. When XADD finds the last node full, it
  *    reallocates that node to its exact size, but keeps the old address in a variable.
@@ -319,13 +315,12 @@ export function streamStep(random: Random): Step {
     [0.3, () => ["SET", ownKey(random), "text"]],
     [0.5, () => ["CONFIG", "SET", "stream-node-max-entries", random.pick(["1", "2", "5", "5", "10", "100", "0"])]],
   ]); // prettier-ignore
-  if (readsNewest(args)) return streamStep(random);
   // Do not mangle DUMP. A mangled DUMP could name a set, whose payload has a different member order on each
   // server.
   if (args[0] === "CONFIG" || args[0] === "DUMP" || autoGeneratesId(args)) return { args };
   const mangled = mangle(random, args);
   return {
-    args: [autoGeneratesId, waitsLong, claimsByAge, readsNewest].some((isExcluded) => isExcluded(mangled))
+    args: [autoGeneratesId, waitsLong, claimsByAge].some((isExcluded) => isExcluded(mangled))
       ? args
       : mangled,
   };

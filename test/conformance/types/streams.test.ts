@@ -1,13 +1,30 @@
 // Compares slotmesh with redis-server on random stream commands. See streams.stream.ts.
 import { expect, test } from "bun:test";
 import { fileScope } from "../../support/cleanup.ts";
+import type { Random } from "../../support/random.ts";
 import { startSlotmesh } from "../../support/servers.ts";
 import { conformance, examples } from "../harness/conformance.ts";
-import { streamStep } from "./streams.stream.ts";
+import { isProbe, type Step } from "../harness/step.ts";
+import { fullStreamStep } from "./pending-entries.stream.ts";
 
-conformance("streams", streamStep, { steps: 5000 });
+conformance("streams", fullStreamStep, { steps: 9000 });
+
+/** Leaves out MINID, after which Redis 8.8 may fail to load its own file because a listpack has no live entry. */
+const withReloads = (random: Random): Step => {
+  const step = random.chance(0.005) ? { args: ["DEBUG", "RELOAD"] } : fullStreamStep(random);
+  return !isProbe(step) && step.args.some((arg) => /^minid$/i.test(String(arg))) ? withReloads(random) : step;
+};
+
+conformance("streams with reloads", withReloads, { modes: ["alone"] });
 
 examples({
+  "a blocking read in a transaction creates its consumer": [
+    "XGROUP CREATE s g 0 MKSTREAM",
+    "MULTI",
+    "XREADGROUP GROUP g ann BLOCK 0 CLAIM 0 STREAMS s s > >",
+    "XREAD BLOCK 0 STREAMS s +",
+    "EXEC",
+  ].map((line) => line.split(" ")),
   "XREADGROUP with the maximum ID": [
     "XADD s 1-1 a b",
     "XGROUP CREATE s g 0",

@@ -2,11 +2,32 @@
 // limits.
 import { describe, expect, test } from "bun:test";
 import { variants } from "../../support/repetitions.ts";
-import { conformance } from "../harness/conformance.ts";
+import { conformance, examples } from "../harness/conformance.ts";
 import { useServerPair } from "../harness/server-pair.ts";
-import { stringStep } from "./strings.stream.ts";
+import { fullStringStep, valkeyStringStep } from "./conditional-strings.stream.ts";
 
-conformance("strings", stringStep, { steps: 5000 });
+conformance("strings", fullStringStep, { steps: 12_000 });
+conformance("Valkey strings", valkeyStringStep, { judge: "valkey", modes: ["alone"] });
+
+const LONG_KEY = "k".repeat(40);
+const EXTREMES = [-(2n ** 63n), 1n - 2n ** 53n, 2n ** 53n + 1n, 2n ** 63n - 1n].map(String);
+
+examples({
+  "the embstr limit includes the key, and a shorter key does not embed a string again": ["v", "vv"].flatMap(
+    (value) => [
+      ["SET", LONG_KEY, value],
+      ["OBJECT", "ENCODING", LONG_KEY],
+      ["COPY", LONG_KEY, `copied:${value}`],
+      ["RENAME", LONG_KEY, `renamed:${value}`],
+    ],
+  ),
+  "INCREX at the limits of doubles and 64-bit integers": EXTREMES.flatMap((value) =>
+    EXTREMES.flatMap((increment) => [
+      ["SET", "k", value],
+      ["INCREX", "k", "BYINT", increment, "SATURATE"],
+    ]),
+  ),
+});
 
 describe("LCS at the memory limit for its table", () => {
   const pair = useServerPair("alone");

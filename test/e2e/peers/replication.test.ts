@@ -4,10 +4,10 @@ import { afterEach, expect, test } from "bun:test";
 import { cpSync } from "node:fs";
 import { replicatedData } from "../../conformance/harness/replicated-data.ts";
 import { isProbe } from "../../conformance/harness/step.ts";
-import { peerSortingStep } from "../../conformance/peers/collections.stream.ts";
-import { polygonStep } from "../../conformance/peers/geo.stream.ts";
-import { peerMixedStep } from "../../conformance/peers/mixed.stream.ts";
-import { redisStringStep, valkeyStringStep } from "../../conformance/peers/strings.stream.ts";
+import { sortingStep } from "../../conformance/keyspace/sort.stream.ts";
+import { polygonStep } from "../../conformance/types/polygons.stream.ts";
+import { mixedStep } from "../../conformance/keyspace/mixed.stream.ts";
+import { fullStringStep, valkeyStringStep } from "../../conformance/types/conditional-strings.stream.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
 import { eventually } from "../../support/eventually.ts";
@@ -84,11 +84,11 @@ async function writeAndCompare(
   replicas: readonly Client[],
   excluded: readonly RegExp[],
 ): Promise<void> {
-  const others = [redisStringStep, valkeyStringStep, polygonStep, peerSortingStep];
+  const others = [fullStringStep, valkeyStringStep, polygonStep, sortingStep];
   const patterns = [...NOT_COMPARABLE, ...excluded];
   for (let batch = 0; batch < repetitions(1, 30); batch++) {
     const steps = Array.from({ length: 600 }, () =>
-      (random.chance(0.8) ? peerMixedStep : random.pick(others))(random, "alone"),
+      (random.chance(0.8) ? mixedStep : random.pick(others))(random, "alone"),
     );
     const requests = steps.flatMap((step) => (isProbe(step) ? [] : [step.args]));
     // Random requests may fail.

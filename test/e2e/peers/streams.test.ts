@@ -3,7 +3,7 @@ import { afterEach, expect, test } from "bun:test";
 import { selectFields, STREAM_FIELDS } from "../../conformance/harness/replicated-data.ts";
 import { keysOf } from "../../conformance/harness/state.ts";
 import { maskTimestamps } from "../../conformance/harness/timestamps.ts";
-import { newerStreamRequest } from "../../conformance/peers/streams.stream.ts";
+import { pendingEntriesRequest } from "../../conformance/types/pending-entries.stream.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
 import { slotOf } from "../../support/load/slots.ts";
@@ -33,7 +33,7 @@ async function streamsOf(client: Client, fields: readonly string[]): Promise<Pla
 const readsHistory = (args: readonly Argument[]): boolean => args[0] === "XREADGROUP" && args.includes("0");
 
 async function write(master: Client, random: Random, excludedWords: readonly string[]): Promise<void> {
-  const requests = Array.from({ length: 200 }, () => newerStreamRequest(random).args);
+  const requests = Array.from({ length: 200 }, () => pendingEntriesRequest(random).args);
   // Random requests may fail.
   void (await master.pipeline(
     requests.filter(

@@ -2,8 +2,8 @@
 import { afterEach, expect, test } from "bun:test";
 import { stateOf } from "../../conformance/harness/state.ts";
 import { isProbe } from "../../conformance/harness/step.ts";
-import { peerMixedStep } from "../../conformance/peers/mixed.stream.ts";
-import { valkeyStringStep } from "../../conformance/peers/strings.stream.ts";
+import { mixedStep } from "../../conformance/keyspace/mixed.stream.ts";
+import { valkeyStringStep } from "../../conformance/types/conditional-strings.stream.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
 import { type Random, seeded } from "../../support/random.ts";
@@ -44,14 +44,14 @@ const isComparable = ([name]: readonly Argument[]): boolean => !/^(CONFIG|SELECT
 
 function randomRequests(random: Random): (readonly Argument[])[] {
   return Array.from({ length: STEPS_PER_ROUND }, () =>
-    random.chance(0.02) ? valkeyStringStep(random) : peerMixedStep(random, "alone"),
+    random.chance(0.02) ? valkeyStringStep(random) : mixedStep(random, "alone"),
   ).flatMap((step) => (!isProbe(step) && isComparable(step.args) ? [step.args] : []));
 }
 
 /** Returns the values and exact expiry times of a node that runs under `version`, read in one notation. */
 async function dataOf(client: Client, version: string): Promise<string[]> {
   await setVersion(client, "7.0");
-  const state = await stateOf(client, "redis");
+  const state = await stateOf(client);
   await setVersion(client, version);
   const lines = [...state].map(([key, { content, expiriesMs }]) => `${key} ${content} ${expiriesMs.join()}`);
   return lines.toSorted();

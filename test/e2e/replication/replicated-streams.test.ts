@@ -6,7 +6,7 @@ import { bitmapStep } from "../../conformance/types/bitmaps.stream.ts";
 import { genericStep } from "../../conformance/keyspace/generic.stream.ts";
 import { hashStep } from "../../conformance/types/hashes.stream.ts";
 import { hyperLogLogStep } from "../../conformance/types/hyperloglogs.stream.ts";
-import { listStep } from "../../conformance/types/lists.stream.ts";
+import { listRequest } from "../../conformance/types/lists.stream.ts";
 import { geoStepWithoutStoreDist } from "../../conformance/keyspace/mixed.stream.ts";
 import { setStep } from "../../conformance/types/sets.stream.ts";
 import { sortedSetStep } from "../../conformance/types/sortedsets.stream.ts";
@@ -30,7 +30,7 @@ const STREAMS: readonly ((random: Random, mode: Mode) => Step)[] = [
   stringStep,
   genericStep,
   hashStep,
-  listStep,
+  listRequest,
   setStep,
   sortedSetStep,
   streamStep,

@@ -7,10 +7,10 @@ import { hasCommit, UPGRADED_RELEASE } from "../install/earlier-release.ts";
 import { hasOldestNode } from "../install/runtime-versions.ts";
 import { JOB_LIBRARIES } from "../job-queues/libraries.ts";
 import { hasRedisPy } from "../libraries/python.ts";
-import { ACTIONLINT, hasPeer, PEER_VERSIONS, PEERS } from "../peers.ts";
+import { ACTIONLINT, hasPeer, PEER_VERSIONS, type PeerName, PEERS } from "../peers.ts";
 import { canMount, smallDisk } from "../persistence/disks.ts";
 import { hasChromium } from "../system/browser.ts";
-import { hasRedisCli, hasReferenceServer } from "../tools.ts";
+import { hasRedisCli } from "../tools.ts";
 
 /** Optional programs, and the Debian package of each. */
 const PROGRAMS = {
@@ -23,10 +23,16 @@ const PROGRAMS = {
 
 type Requirement = readonly [name: string, isMet: boolean, remedy: string];
 
+function peerRequirement(peer: PeerName): Requirement {
+  const version = PEER_VERSIONS[peer];
+  const remedy = `micromamba create -y -p "$PWD/.peers/${peer}" -c conda-forge ${peer}-server=${version}`;
+  return [`${peer} ${version}`, hasPeer(peer), remedy];
+}
+
 /** What the optional tests of `bun run test` need. */
 function selectionRequirements(): Requirement[] {
   return [
-    ["redis-server 7.0", hasReferenceServer(), "apt-get install redis-server (Debian 12, Ubuntu 24.04)"],
+    ...PEERS.map(peerRequirement),
     ["redis-cli", hasRedisCli, "apt-get install redis-tools"],
     ["ip and ss", Bun.which("ip") !== null, "apt-get install iproute2"],
     ["flock", Bun.which("flock") !== null, "apt-get install util-linux"],
@@ -37,11 +43,6 @@ function selectionRequirements(): Requirement[] {
 
 async function otherRequirements(): Promise<Requirement[]> {
   return [
-    ...PEERS.map((peer): Requirement => {
-      const version = PEER_VERSIONS[peer];
-      const remedy = `micromamba create -y -p "$PWD/.peers/${peer}" -c conda-forge ${peer}-server=${version}`;
-      return [`${peer} ${version}`, hasPeer(peer), remedy];
-    }),
     ...STORES.map((store): Requirement => {
       const remedy = `micromamba create -y -p "$PWD/.peers/${store}" -c conda-forge ${STORE_PACKAGES[store]}`;
       return [store, hasStore(store), remedy];

@@ -6,28 +6,28 @@ import * as abi from "../../../assembly/abi.ts";
 import { EVENT_CLASSES } from "../../../src/engine/events.ts";
 import { hashStep } from "../../conformance/types/hashes.stream.ts";
 import { isProbe } from "../../conformance/harness/step.ts";
-import { listStep } from "../../conformance/types/lists.stream.ts";
+import { listRequest } from "../../conformance/types/lists.stream.ts";
 import { mixedStep } from "../../conformance/keyspace/mixed.stream.ts";
 import { setStep } from "../../conformance/types/sets.stream.ts";
 import { sortingStep } from "../../conformance/keyspace/sort.stream.ts";
 import { sortedSetStep } from "../../conformance/types/sortedsets.stream.ts";
-import { peerStreamStep } from "../../conformance/peers/streams.stream.ts";
+import { fullStreamStep } from "../../conformance/types/pending-entries.stream.ts";
 import { InProcess } from "../../support/engine/inprocess.ts";
 import { type Random, seeded } from "../../support/random.ts";
 import { type Argument, plain } from "../../support/resp.ts";
 import { MemoryPressure } from "../../support/engine/memory-pressure.ts";
 import { repetitions } from "../../support/repetitions.ts";
-import { fieldExpiryStep } from "../../conformance/peers/hashes.stream.ts";
+import { fieldExpiryStep } from "../../conformance/types/field-expiry.stream.ts";
 
 const MIB = 2 ** 20;
 const GENERATORS = [
   mixedStep,
-  listStep,
+  listRequest,
   hashStep,
   fieldExpiryStep,
   setStep,
   sortedSetStep,
-  peerStreamStep,
+  fullStreamStep,
   sortingStep,
 ];
 const LIMITS = new Map([

@@ -89,7 +89,7 @@ describe("sequences of requests", () => {
       { args: ["APPEND", "odd", "3"] },
       { args: ["GET", "even"] },
     ];
-    const differences = await compareStream(pair, steps, "alone");
+    const differences = await compareStream(pair, steps);
     expect(differences.map(({ index, name }) => [index, name])).toEqual([[1, "APPEND"]]);
     expect(report(differences)).toContain('"APPEND" "odd" "3": the bytes differ');
   });
@@ -99,7 +99,7 @@ describe("sequences of requests", () => {
       name: "config",
       find: async (client: Pair["ours"]) => String(await client.ask("CONFIG", "GET", "proto-max-bulk-len")),
     };
-    expect((await compareStream(pair, [probe], "alone")).map(({ name }) => name)).toEqual(["config"]);
+    expect((await compareStream(pair, [probe])).map(({ name }) => name)).toEqual(["config"]);
   });
 
   test("state that differs in a value, an encoding, an expiry or a key is reported", async () => {
@@ -127,7 +127,7 @@ describe("sequences of requests", () => {
 
   test("a connection that only one server closes is reported", async () => {
     const big = "x".repeat(2 * 1024 * 1024);
-    const differences = await compareStream(pair, [{ args: ["PING"] }, { args: ["ECHO", big] }], "alone");
+    const differences = await compareStream(pair, [{ args: ["PING"] }, { args: ["ECHO", big] }]);
     expect(differences.map(({ name }) => name)).toEqual(["ECHO"]);
   });
 });

@@ -1,29 +1,27 @@
-// Compares the hash commands with Redis 8.8, and Valkey's additional options with Valkey 9.1.
+// Compares field expiry with Redis, and Valkey's additional options with Valkey 9.1.
 import { describe, expect, test } from "bun:test";
 import type { Client } from "../../support/client.ts";
 import { eventually } from "../../support/eventually.ts";
 import { hasPeer, PEERS } from "../../support/peers.ts";
 import { plain } from "../../support/resp.ts";
-import { conformance, examples } from "../harness/conformance.ts";
+import { examples } from "../harness/conformance.ts";
 import { useServerPair } from "../harness/server-pair.ts";
-import { peerHashStep } from "./hashes.stream.ts";
 
 const requests = (text: string): string[][] => text.split(";").map((line) => line.trim().split(" "));
 
-conformance("hashes with field expiry", peerHashStep, { peer: "redis", steps: 12_000 });
-
-examples(
-  {
-    "the latest time, rounding and DUMP":
-      requests(`HSET h a 1 b 2 c 3; HPEXPIREAT h 70368744177663 FIELDS 1 a;
+examples({
+  "the latest time, rounding and DUMP": requests(`HSET h a 1 b 2 c 3; HPEXPIREAT h 70368744177663 FIELDS 1 a;
     HEXPIREAT h 70368744178 FIELDS 1 b; HPEXPIREAT h 9000000000001 FIELDS 1 c; HEXPIRETIME h FIELDS 4 a b c d;
     HPEXPIRETIME h FIELDS 3 a b c; DUMP h; HSETEX l PXAT 9000000000000 FIELDS 1 f ${"v".repeat(65)}; DUMP l`),
-    "DUMP after the last expiry is removed": requests("HSETEX h EX 900 FIELDS 1 a 1; HSET h a 2; DUMP h"),
-    "FIELDS as a field name": requests(`HSETEX h FIELDS 2 FIELDS EX NX 1 EXAT 9000000000;
+  "DUMP after the last expiry is removed": requests("HSETEX h EX 900 FIELDS 1 a 1; HSET h a 2; DUMP h"),
+  "options after the pairs of HSETEX count towards the listpack limits": [
+    ["CONFIG", "SET", "hash-max-listpack-value", 3],
+    ["HSETEX", "h", "FIELDS", 1, "f", "v", "KEEPTTL"],
+  ],
+  "a very long unknown argument": [["HSETEX", "h", "FIELDS", 1, "f", "v", "x".repeat(70_000)]],
+  "FIELDS as a field name": requests(`HSETEX h FIELDS 2 FIELDS EX NX 1 EXAT 9000000000;
     HEXPIREAT h 9000000001 FIELDS 2 NX FIELDS GT; HGETEX h FIELDS 1 FIELDS PERSIST; HGETALL h`),
-  },
-  "redis",
-);
+});
 
 examples(
   {
@@ -63,8 +61,8 @@ describe.each([...PEERS])("payloads of %s", (peer) => {
   });
 });
 
-describe.skipIf(!hasPeer("redis"))("fields that have expired but are not deleted yet", () => {
-  const pair = useServerPair("alone", "redis");
+describe("fields that have expired but are not deleted yet", () => {
+  const pair = useServerPair("alone");
   /** x and y have expired. h also has live fields, and o has only x. */
   const SETUP = requests(`DEBUG SET-ACTIVE-EXPIRE 0; CONFIG SET notify-keyspace-events EAn; FLUSHALL;
     HSET h a 1; HSETEX h EXAT 9000000000 FIELDS 1 b 2; HSETEX h PX 1 FIELDS 2 x 3 y 4;

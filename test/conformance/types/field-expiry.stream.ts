@@ -1,11 +1,11 @@
-// Generates the hash commands of Redis 8.8: field expiry, mixed with the commands of 7.0. Every time is in the
+// Generates the commands for field expiry, mixed with the other hash commands. Every time is in the
 // past or far in the future, so that no field expires during a test.
 import type { Random } from "../../support/random.ts";
 import { type Argument, plain } from "../../support/resp.ts";
 import { sameBytes } from "../harness/compare.ts";
 import type { Compare, Request, Step } from "../harness/step.ts";
 import { mangle, mixCase } from "../harness/values.ts";
-import { content, fields, fullScan, hashStep, key } from "../types/hashes.stream.ts";
+import { content, fields, fullScan, hashStep, key } from "./hashes.stream.ts";
 
 const FAR_SECONDS = 9_000_000_000;
 const TOLERANCE_MS = 30_000;
@@ -106,7 +106,7 @@ export function fieldExpiryStep(random: Random): Request {
   };
 }
 
-export function peerHashStep(random: Random): Step {
+export function fullHashStep(random: Random): Step {
   return random.weighted<Step>([
     [50, () => hashStep(random)],
     [50, () => fieldExpiryStep(random)],

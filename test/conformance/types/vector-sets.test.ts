@@ -2,7 +2,6 @@
 import { describe, expect, test } from "bun:test";
 import { commandTable } from "../../../src/commands/families.ts";
 import { fileScope } from "../../support/cleanup.ts";
-import { hasPeer } from "../../support/peers.ts";
 import { PinnedDeployment } from "../../support/proxy/pinned.ts";
 import { seeded } from "../../support/random.ts";
 import { repetitions } from "../../support/repetitions.ts";
@@ -26,52 +25,49 @@ const requests = (text: string): string[][] =>
   text.split(";").map((line) => line.trim().replaceAll('""', "").split(" "));
 const zeros = (dimensions: number): Buffer => Buffer.alloc(4 * dimensions);
 
-conformance("vector sets", vectorSetStep, { peer: "redis", steps: 30_000 });
-conformance("vector sets from RDB", reloadedVectorSetStep, { peer: "redis", modes: ["alone"], steps: 9000 });
+conformance("vector sets", vectorSetStep, { steps: 30_000 });
+conformance("vector sets from RDB", reloadedVectorSetStep, { modes: ["alone"], steps: 9000 });
 
-examples(
-  {
-    "the last element takes the key and its settings with it": requests(`VADD k VALUES 2 1 0 a NOQUANT M 8;
+examples({
+  "the last element takes the key and its settings with it": requests(`VADD k VALUES 2 1 0 a NOQUANT M 8;
     EXPIRE k 1000; VREM k a; EXISTS k; VDIM k; VADD k VALUES 3 1 0 0 a BIN; TTL k`),
-    "an update keeps the attributes and the expiry time": requests(`VADD k VALUES 2 1 0 a SETATTR {"n":1};
+  "an update keeps the attributes and the expiry time": requests(`VADD k VALUES 2 1 0 a SETATTR {"n":1};
     EXPIREAT k 9000000000; VADD k VALUES 2 0 1 a; VGETATTR k a; VEMB k a; EXPIRETIME k; VADD k VALUES 2 0 1 a SETATTR ""; VGETATTR k a`),
-    "the limits of the dimension": [
-      ["VADD", "widest", "FP32", zeros(65_536), "a", "BIN"],
-      ["VDIM", "widest"],
-      ["VADD", "wider", "FP32", zeros(65_537), "a", "BIN"],
-      ["VADD", "k", "REDUCE", 3, "VALUES", 2, 1, 0, "a"],
-      ["VADD", "k", "VALUES", 65_537, 1, "a"],
-    ],
-    "the limits of M and EF": requests(`VADD a VALUES 1 1 e M 3; VADD a VALUES 1 1 e M 4;
+  "the limits of the dimension": [
+    ["VADD", "widest", "FP32", zeros(65_536), "a", "BIN"],
+    ["VDIM", "widest"],
+    ["VADD", "wider", "FP32", zeros(65_537), "a", "BIN"],
+    ["VADD", "k", "REDUCE", 3, "VALUES", 2, 1, 0, "a"],
+    ["VADD", "k", "VALUES", 65_537, 1, "a"],
+  ],
+  "the limits of M and EF": requests(`VADD a VALUES 1 1 e M 3; VADD a VALUES 1 1 e M 4;
     VADD b VALUES 1 1 e M 4097; VADD b VALUES 1 1 e M 4096 EF 1000000; VADD b VALUES 1 2 f M 4096 EF 1;
     VADD b VALUES 1 1 g M 4096 EF 1000001`),
-    "components at the ends of the range of floats": requests(`VADD k VALUES 2 1e-30 1e-30 small NOQUANT;
+  "components at the ends of the range of floats": requests(`VADD k VALUES 2 1e-30 1e-30 small NOQUANT;
     VEMB k small RAW; VADD k VALUES 2 1e18 -1e18 large NOQUANT; VEMB k large; VADD q VALUES 2 0 0 zero;
     VEMB q zero RAW; VEMB q zero; VSIM q VALUES 2 1 0 WITHSCORES`),
-    "a search in a transaction and in a script": [
-      ...requests(`VADD k VALUES 2 1 0 a NOQUANT SETATTR {}; MULTI; VADD k VALUES 2 0 1 b NOQUANT CAS;
+  "a search in a transaction and in a script": [
+    ...requests(`VADD k VALUES 2 1 0 a NOQUANT SETATTR {}; MULTI; VADD k VALUES 2 0 1 b NOQUANT CAS;
       VSIM k ELE a WITHSCORES WITHATTRIBS; VLINKS k missing; VRANDMEMBER k 0; EXEC`),
-      ["EVAL_RO", "return redis.call('VSIM', KEYS[1], 'ELE', 'a', 'WITHSCORES')", 1, "k"],
-      [
-        "EVAL_RO",
-        "redis.setresp(3) return redis.call('VSIM', KEYS[1], 'ELE', 'b', 'WITHATTRIBS', 'COUNT', 1)",
-        1,
-        "k",
-      ],
+    ["EVAL_RO", "return redis.call('VSIM', KEYS[1], 'ELE', 'a', 'WITHSCORES')", 1, "k"],
+    [
+      "EVAL_RO",
+      "redis.setresp(3) return redis.call('VSIM', KEYS[1], 'ELE', 'b', 'WITHATTRIBS', 'COUNT', 1)",
+      1,
+      "k",
     ],
-    "writes abort a transaction, and reads do not": requests(`VADD k VALUES 2 1 0 a;
+  ],
+  "writes abort a transaction, and reads do not": requests(`VADD k VALUES 2 1 0 a;
     WATCH k; VSIM k ELE a; VEMB k a; MULTI; EXEC; WATCH k; VADD k VALUES 2 0 1 b; MULTI; EXEC;
     WATCH k; VADD k VALUES 2 1 1 b; MULTI; EXEC; WATCH k; VSETATTR k a {}; MULTI; EXEC; WATCH k; VREM k a; MULTI; EXEC`),
-    "VADD is refused without memory, but a removal and a search are not":
-      requests(`VADD k VALUES 2 1 0 a; VADD k VALUES 2 0 1 b;
+  "VADD is refused without memory, but a removal and a search are not":
+    requests(`VADD k VALUES 2 1 0 a; VADD k VALUES 2 0 1 b;
     CONFIG SET maxmemory 1; VADD k VALUES 2 1 1 c; VREM k b; VSIM k ELE a; CONFIG SET maxmemory 0`),
-  },
-  "redis",
-);
+});
 
-describe.skipIf(!hasPeer("redis"))("beside Redis 8.8", () => {
+describe("beside Redis 8.8", () => {
   const scope = fileScope();
-  const pair = useServerPair("alone", "redis");
+  const pair = useServerPair("alone");
   const connectBoth = () => Promise.all([pair.servers.theirs.connect(), pair.servers.ours.connect()]);
 
   test.each(COMMANDS)("the metadata and the keys of %s", async (name) => {
@@ -130,10 +126,10 @@ describe.skipIf(!hasPeer("redis"))("beside Redis 8.8", () => {
       const settings = { redis_db: database, fan_out: true, compat_version: 8 };
       const { proxy } = await PinnedDeployment.start(scope, { config }, settings);
       const theirs = await pair.servers.theirs.connect({ protocol });
-      const clients = { theirs, ours: await proxy.connect({ protocol }), peer: "redis" } as const;
+      const clients = { theirs, ours: await proxy.connect({ protocol }) } as const;
       await theirs.ok("FLUSHALL");
       const steps = Array.from({ length: repetitions(1000, 10_000) }, () => vectorSetStep(random));
-      const differences = await compareStream(clients, steps, "alone");
+      const differences = await compareStream(clients, steps);
       if (differences.length === 0) differences.push(...(await compareState(clients)));
       expect(differences.length === 0 ? undefined : report(differences)).toBeUndefined();
     }),

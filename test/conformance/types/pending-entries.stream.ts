@@ -1,11 +1,11 @@
-// Generates the stream commands of ../streams.stream.ts, mixed with those that are newer than Redis 7.0. Most of
-// the newer ones use a stream with consecutive IDs, so that they often find pending entries.
+// Generates the stream commands of streams.stream.ts, mixed with those that release or reclaim pending entries.
+// Most of the latter use a stream with consecutive IDs, so that they often find pending entries.
 import type { Random } from "../../support/random.ts";
 import type { Argument } from "../../support/resp.ts";
-import { isProbe, type Request, type Step } from "../harness/step.ts";
+import { type Request, type Step } from "../harness/step.ts";
 import { exceptIdle, exceptTimestamps } from "../harness/timestamps.ts";
 import { mangle, mixCase } from "../harness/values.ts";
-import { consumer, id, ownKey, streamStep, trimming } from "../types/streams.stream.ts";
+import { consumer, id, ownKey, streamStep, trimming } from "./streams.stream.ts";
 
 const DENSE = "{x}dense";
 /** Only NACKed entries and those with an explicit TIME are idle for so long, so no reply depends on timing. */
@@ -76,7 +76,7 @@ function removalOrRelease(random: Random): Argument[] {
   ]); // prettier-ignore
 }
 
-export function newerStreamRequest(random: Random): Request {
+export function pendingEntriesRequest(random: Random): Request {
   const target = [key(random), group(random)];
   if (random.chance(0.03))
     return {
@@ -99,13 +99,9 @@ export function newerStreamRequest(random: Random): Request {
     [0.5, () => ["COPY", DENSE, ownKey(random), "REPLACE"]],
     [1, () => ["RENAME", DENSE, ownKey(random)]],
   ]); // prettier-ignore
-  if (args.includes("*")) return newerStreamRequest(random);
+  if (args.includes("*")) return pendingEntriesRequest(random);
   return args[0] === "XINFO" || args[0] === "XREADGROUP" ? { args, compare: exceptTimestamps() } : { args };
 }
 
-export function peerStreamStep(random: Random): Step {
-  if (random.chance(0.55)) return newerStreamRequest(random);
-  const step = streamStep(random);
-  // Redis dumps every stream as its newest RDB type.
-  return !isProbe(step) && step.args[0] === "DUMP" ? peerStreamStep(random) : step;
-}
+export const fullStreamStep = (random: Random): Step =>
+  random.chance(0.55) ? pendingEntriesRequest(random) : streamStep(random);

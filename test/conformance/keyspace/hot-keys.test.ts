@@ -3,10 +3,9 @@ import { beforeAll, beforeEach, describe, expect, test } from "bun:test";
 import { fileScope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
 import { eventually } from "../../support/eventually.ts";
-import { hasPeer, startPeer } from "../../support/peers.ts";
 import { seeded } from "../../support/random.ts";
 import type { Plain } from "../../support/resp.ts";
-import { ownAllSlots, startSlotmesh } from "../../support/servers.ts";
+import { ownAllSlots, startRedis, startSlotmesh } from "../../support/servers.ts";
 
 const START = "HOTKEYS START METRICS 2 CPU NET COUNT 64";
 const METRICS = ["", "METRICS", "METRICS 0", "METRICS 3", "METRICS x", "METRICS 2 CPU", "METRICS 1 x", "METRICS 2 NET net", "METRICS 2 CPU CPU", "METRICS 2 x NET"]; // prettier-ignore
@@ -30,7 +29,7 @@ async function send(client: Client, ...lines: string[]): Promise<string[]> {
   );
 }
 
-describe.skipIf(!hasPeer("redis")).each(["no", "yes"])("cluster-enabled %s", (mode) => {
+describe.each(["no", "yes"])("cluster-enabled %s", (mode) => {
   const scope = fileScope();
   let ours: Client;
   let redis: Client;
@@ -45,7 +44,7 @@ describe.skipIf(!hasPeer("redis")).each(["no", "yes"])("cluster-enabled %s", (mo
       "cluster-require-full-coverage": "no",
       "cluster-slot-stats-enabled": "yes",
     };
-    const servers = await Promise.all([startSlotmesh(scope, flags), startPeer(scope, "redis", flags)]);
+    const servers = await Promise.all([startSlotmesh(scope, flags), startRedis(scope, flags)]);
     [ours, redis] = [await servers[0].connect(), await servers[1].connect()];
     if (mode === "no") return;
     await Promise.all(servers.map(ownAllSlots));

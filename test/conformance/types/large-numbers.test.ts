@@ -3,10 +3,9 @@
 import { beforeAll, describe, expect, test } from "bun:test";
 import { fileScope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
-import { hasPeer, startPeer } from "../../support/peers.ts";
 import { IS_LONG_RUN } from "../../support/repetitions.ts";
 import { plain } from "../../support/resp.ts";
-import { startSlotmesh } from "../../support/servers.ts";
+import { startRedis, startSlotmesh } from "../../support/servers.ts";
 
 const withSigns = (numbers: readonly bigint[]): string[] => numbers.flatMap((n) => [`${n}`, `-${n}`]);
 const INTEGERS = withSigns(
@@ -58,12 +57,12 @@ async function outcomes(client: Client, templates: string, number: string): Prom
   });
 }
 
-describe.skipIf(!hasPeer("redis"))("numbers that overflow", () => {
+describe("numbers that overflow", () => {
   const scope = fileScope();
   let theirs: Client, ours: Client;
   beforeAll(async () => {
-    theirs = await (await startPeer(scope, "redis")).connect();
-    ours = await (await startSlotmesh(scope, { "cluster-enabled": "no", "compat-version": "8" })).connect();
+    theirs = await (await startRedis(scope)).connect();
+    ours = await (await startSlotmesh(scope, { "cluster-enabled": "no" })).connect();
   });
 
   test.each([

@@ -1,7 +1,6 @@
 // Compares the recall of VSIM with that of Redis 8.8, on the same vectors and queries.
 import { describe, expect, test } from "bun:test";
 import type { Client } from "../../support/client.ts";
-import { hasPeer } from "../../support/peers.ts";
 import { seeded } from "../../support/random.ts";
 import { repetitions } from "../../support/repetitions.ts";
 import type { Argument } from "../../support/resp.ts";
@@ -27,8 +26,8 @@ const FILTERED_MEASURES: Readonly<Record<string, Measure>> = {
   "one element in 21, FILTER-EF 100000": (set, client) => set.recall(client, ["FILTER-EF", 100_000], 1),
 };
 
-describe.skipIf(!hasPeer("redis"))("the recall is that of Redis 8.8", () => {
-  const pair = useServerPair("alone", "redis");
+describe("the recall is that of Redis 8.8", () => {
+  const pair = useServerPair("alone");
 
   test.each([...VARIANTS])("$name", (variant) =>
     seeded(async (random) => {

@@ -1,4 +1,4 @@
-// Compares the text of doubles under `compat-version 8` with Redis 8.8, wherever a double becomes text.
+// Compares the text of doubles with Redis, wherever a double becomes text.
 import type { Random } from "../../support/random.ts";
 import type { Argument } from "../../support/resp.ts";
 import { conformance, examples } from "../harness/conformance.ts";
@@ -31,22 +31,19 @@ function request(random: Random): Argument[] {
   ]);
 }
 
-conformance("doubles", (random) => ({ args: request(random) }), { peer: "redis", modes: ["alone"] });
+conformance("doubles", (random) => ({ args: request(random) }), { modes: ["alone"] });
 
 const LIMITS = [
   "0", "-0", "inf", "-inf", "5e-324", "2.2250738585072014e-308", "1.7976931348623157e308", "1e7", "1e8", "1e23",
   "4611686018427387904", "-4611686018427387904", "4611686018427388928", "-1.2345678901234567e23", "1e-6", "1e-7",
 ]; // prettier-ignore
 
-examples(
-  {
-    "the limits of each notation": LIMITS.flatMap((score) => [
-      ["FLUSHALL"],
-      ["ZINCRBY", "packed", score, "m"],
-      ["ZINCRBY", "table", score, LONG_MEMBER],
-      ["DEBUG", "DIGEST"],
-      ["EVAL", AS_ARGUMENT_AND_RESULT, 0, score],
-    ]),
-  },
-  "redis",
-);
+examples({
+  "the limits of each notation": LIMITS.flatMap((score) => [
+    ["FLUSHALL"],
+    ["ZINCRBY", "packed", score, "m"],
+    ["ZINCRBY", "table", score, LONG_MEMBER],
+    ["DEBUG", "DIGEST"],
+    ["EVAL", AS_ARGUMENT_AND_RESULT, 0, score],
+  ]),
+});

@@ -1,7 +1,7 @@
 // Generates random polygon searches, which only Valkey has.
 import type { Random } from "../../support/random.ts";
 import type { Argument } from "../../support/resp.ts";
-import { by, key, order, position } from "../types/geo.stream.ts";
+import { by, key, order, position } from "./geo.stream.ts";
 import { nearDistances } from "../harness/compare.ts";
 import type { Step } from "../harness/step.ts";
 import { mixCase } from "../harness/values.ts";

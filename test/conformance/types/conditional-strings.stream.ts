@@ -1,10 +1,10 @@
-// Generates random string commands, including those that Redis 8 and Valkey added.
+// Generates the string commands of strings.stream.ts, mixed with those that have conditions or bounds.
 import type { Random } from "../../support/random.ts";
 import type { Argument } from "../../support/resp.ts";
 import { near } from "../harness/compare.ts";
 import type { Mode, Step } from "../harness/step.ts";
 import { float, integer, key, mangle, mixCase } from "../harness/values.ts";
-import { expiry, pairs, setOptions, stringStep } from "../types/strings.stream.ts";
+import { expiry, pairs, setOptions, stringStep } from "./strings.stream.ts";
 
 /** The values are few, so that comparisons often match. */
 const VALUES = ["", "a", "12", "-7", "NX", "x".repeat(300)];
@@ -68,7 +68,7 @@ function increx(random: Random): readonly Argument[] {
   return ["INCREX", counter(random), ...random.shuffle(options).flat()];
 }
 
-export function redisStringStep(random: Random, mode: Mode): Step {
+export function fullStringStep(random: Random, mode: Mode): Step {
   if (random.chance(0.4)) return stringStep(random, mode);
   if (random.chance(0.05)) return { args: ["TTL", counter(random)], compare: near(20) };
   const args = mangle(
@@ -85,7 +85,7 @@ export function redisStringStep(random: Random, mode: Mode): Step {
       [0.5, () => ["RPUSH", "list", "x"]],
     ]),
   );
-  return getsTwoReplies(args) ? redisStringStep(random, mode) : { args };
+  return getsTwoReplies(args) ? fullStringStep(random, mode) : { args };
 }
 
 /** Only DELIFEQ is also malformed: the errors of the other commands follow Redis. */

@@ -1,14 +1,13 @@
 // Compares the keyspace notifications of random commands with Redis 8.8.
 import { describe, expect, test } from "bun:test";
-import { hasPeer } from "../../support/peers.ts";
 import { seeded } from "../../support/random.ts";
 import { repetitions } from "../../support/repetitions.ts";
 import { plain, printRequest } from "../../support/resp.ts";
 import type { Server } from "../../support/servers.ts";
 import { useServerPair } from "../harness/server-pair.ts";
 import { isProbe, type Request } from "../harness/step.ts";
-import { peerMixedStep } from "./mixed.stream.ts";
-import { vectorSetRequest } from "./vector-sets.stream.ts";
+import { mixedStep } from "../keyspace/mixed.stream.ts";
+import { vectorSetRequest } from "../types/vector-sets.stream.ts";
 
 const STEPS = repetitions(3000, 30_000);
 /** A message on this channel follows the events of each request. */
@@ -35,10 +34,10 @@ async function eventsOf(server: Server, requests: readonly Request[]): Promise<s
   return lines;
 }
 
-describe.skipIf(!hasPeer("redis"))("keyspace notifications", () => {
-  const pair = useServerPair("alone", "redis");
+describe("keyspace notifications", () => {
+  const pair = useServerPair("alone");
   test.each([
-    ["commands", peerMixedStep],
+    ["commands", mixedStep],
     ["vector set commands", vectorSetRequest],
   ])("random %s cause the same events as in Redis 8.8", (_, generate) =>
     seeded(async (random) => {

@@ -3,11 +3,10 @@
 import { beforeAll, describe, expect, test } from "bun:test";
 import { fileScope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
-import { hasPeer, startPeer } from "../../support/peers.ts";
 import { type Random, seeded } from "../../support/random.ts";
 import { repetitions } from "../../support/repetitions.ts";
 import type { Argument } from "../../support/resp.ts";
-import { startSlotmesh } from "../../support/servers.ts";
+import { startRedis, startSlotmesh } from "../../support/servers.ts";
 
 const FUTURE_MS = 4e12;
 const RESET = [
@@ -57,11 +56,11 @@ function randomRequest(random: Random): Argument[] {
   ]);
 }
 
-describe.skipIf(!hasPeer("redis"))("idempotent producers", () => {
+describe("idempotent producers", () => {
   const scope = fileScope();
   let theirs: Client, ours: Client;
   beforeAll(async () => {
-    theirs = await (await startPeer(scope, "redis")).connect();
+    theirs = await (await startRedis(scope)).connect();
     ours = await (await startSlotmesh(scope, { "cluster-enabled": "no", "compat-version": "8" })).connect();
   });
 

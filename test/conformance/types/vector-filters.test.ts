@@ -23,16 +23,13 @@ function step(random: Random): Step {
   return { args: search(randomExpression(random)), compare: unordered };
 }
 
-conformance("vector filters", step, { peer: "redis", modes: ["alone"], steps: 18_000, state: false });
+conformance("vector filters", step, { modes: ["alone"], steps: 18_000, state: false });
 
-examples(
-  {
-    matches: MATCH_CASES.flatMap(([expression, attributes]) => [
-      add(0, attributes),
-      search(expression),
-      ["DEL", "k"],
-    ]),
-    "syntax errors": [add(0, "{}"), ...SYNTAX_ERRORS.map(([expression]) => search(expression)), ["DEL", "k"]],
-  },
-  "redis",
-);
+examples({
+  matches: MATCH_CASES.flatMap(([expression, attributes]) => [
+    add(0, attributes),
+    search(expression),
+    ["DEL", "k"],
+  ]),
+  "syntax errors": [add(0, "{}"), ...SYNTAX_ERRORS.map(([expression]) => search(expression)), ["DEL", "k"]],
+});
