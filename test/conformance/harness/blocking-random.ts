@@ -9,7 +9,7 @@ import { repetitions, variants } from "../../support/repetitions.ts";
 import type { Server } from "../../support/servers.ts";
 import { useServerPair } from "./server-pair.ts";
 import type { Words } from "./client-group.ts";
-import { areServedByProxy, type PinnedSubject, usePinnedSubject } from "./pinned.ts";
+import { areServedByProxy, usePinnedSubject } from "./pinned.ts";
 
 const STEPS = Number(process.env["SLOTMESH_STEPS"] ?? repetitions(300, 1000));
 const CLIENTS = 6;
