@@ -2,7 +2,7 @@
 // contents. Do not change the commands of a release: its stored files would no longer match them.
 import type { Client } from "../support/client.ts";
 import type { Argument, Plain } from "../support/resp.ts";
-import type { Release } from "./subject.ts";
+import type { Release } from "./stored.ts";
 
 export type Command = readonly [name: string, ...args: Argument[]];
 

@@ -1,33 +1,21 @@
-// Copies the data directories of the compatibility tests into and out of the repository. Stored configuration
-// files have placeholders for the directory and the ports. A test fills in free ports, so that a node never
-// contacts the ports that were in use when the files were written.
+// Copies a stored data directory to a temporary one. Stored configuration files have placeholders for the directory and
+// the ports. A test fills in free ports, so that a node never contacts the ports that were in use when the files were
+// written. Large files are stored compressed.
 import { createHash } from "node:crypto";
 import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { gunzipSync, gzipSync } from "node:zlib";
+import { gunzipSync } from "node:zlib";
 import { BUS_OFFSET } from "../../src/cluster/options.ts";
 import type { Scope } from "../support/cleanup.ts";
-import { namePorts } from "../support/ports.ts";
 import { tempDir } from "../support/temp.ts";
-import type { Release } from "./subject.ts";
 
-/**
- * Files above this size are stored compressed. For example, an AOF's journal file is a megabyte of nearly all
- * zeros.
- */
-const COMPRESS_ABOVE_BYTES = 100_000;
-
-/**
- * The AOF's journal is a companion file with the most recent writes, from which slotmesh recovers after a
- * machine crash. It starts with the kernel's boot ID. This ID replaces the real one, so that every machine
- * treats the journal as written before a reboot.
- */
-export const OTHER_BOOT_ID = "00000000-0000-4000-8000-000000000000";
+/** The commit of the release that wrote the data. */
+export type Release = string;
 
 export const storedPath = (release: Release, name: string): string =>
-  join(import.meta.dir, release, "data", name);
+  join(import.meta.dir, "data", release, name);
 
-const filesIn = (dir: string): string[] =>
+export const filesIn = (dir: string): string[] =>
   readdirSync(dir, { recursive: true, encoding: "utf8" }).filter((file) =>
     statSync(join(dir, file)).isFile(),
   );
@@ -65,29 +53,6 @@ function variableDigests(dir: string, ports: readonly number[]): Map<string, str
 }
 
 /**
- * Copies all files of `dir` except logs into the repository.
- * @param ports the ports to replace with placeholders
- */
-export function store(release: Release, name: string, dir: string, ports: readonly number[] = []): void {
-  for (const file of filesIn(dir).filter((each) => !each.endsWith(".log"))) {
-    const bytes = readFileSync(join(dir, file));
-    const target = storedPath(release, join(name, file));
-    if (isConfiguration(file)) {
-      let text = bytes.toString().replaceAll(dir, "{dir}");
-      for (const [i, port] of ports.entries()) text = namePorts(text, port, `{port${i}}`, `{bus${i}}`);
-      // A host's first port is also in `cluster-host-state`, host.env and init.flags.
-      put(target, text.replaceAll(new RegExp(`(?<=port=)${ports[0]}\\b`, "gi"), "{port0}"));
-    } else if (isSettings(file)) {
-      let text = bytes.toString();
-      for (const [placeholder, digest] of variableDigests(dir, ports))
-        text = text.replaceAll(digest, placeholder);
-      put(target, text);
-    } else if (bytes.length > COMPRESS_ABOVE_BYTES) put(`${target}.gz`, gzipSync(bytes));
-    else put(target, bytes);
-  }
-}
-
-/**
  * Copies a stored directory to a temporary directory and returns the new path.
  * @param ports the values of the port placeholders
  */
@@ -98,7 +63,7 @@ export function restore(scope: Scope, release: Release, name: string, ports: rea
     String(ports[Number(index)]! + (kind === "bus" ? BUS_OFFSET : 0));
   for (const file of filesIn(source)) {
     const bytes = readFileSync(join(source, file));
-    if (isConfiguration(file))
+    if (isConfiguration(file) || isSettings(file))
       put(
         join(dir, file),
         bytes

@@ -91,8 +91,7 @@ test("a discarded reply is found", () => {
 });
 
 test("no test discards a reply that may be an error", () => {
-  // The compatibility tests are released programs, which stay as they are.
-  const files = sourcesBelow("test").filter((file) => !file.startsWith("test/compatibility/"));
+  const files = sourcesBelow("test");
   expect(files.length).toBeGreaterThan(500);
   expect(files.flatMap((file) => discardedReplies(file, readFileSync(ROOT + file, "utf8")))).toEqual([]);
 });

@@ -8,7 +8,6 @@ const TIMEOUT = /(?:node[-_]?timeout|down[-_]?after)(?:_?ms|-milliseconds)?["\s:
 
 /** Helpers and programs that set a short timeout for the file that names them. */
 const HELPERS = /SHORT_DOWN_AFTER_MS|cluster-fix\/compare\.ts|fake-timers\.mjs/;
-const OTHER_FILES = new Set(["test/compatibility/b2bb7648/programs.test.ts"]);
 
 export function setsShortTimeout(source: string): boolean {
   const timeoutsMs = Array.from(source.matchAll(TIMEOUT), ([, ms]) => Number(ms!.replaceAll("_", "")));
@@ -16,5 +15,4 @@ export function setsShortTimeout(source: string): boolean {
 }
 
 /** @param file relative to the project root */
-export const hasShortTimeout = (file: string): boolean =>
-  OTHER_FILES.has(file) || setsShortTimeout(readFileSync(ROOT + file, "utf8"));
+export const hasShortTimeout = (file: string): boolean => setsShortTimeout(readFileSync(ROOT + file, "utf8"));
