@@ -2,19 +2,15 @@
 import { addressText } from "../client/address.ts";
 import type { Child } from "../io/children.ts";
 import type { Member } from "./cluster/formation.ts";
-import type { RestartLimiter } from "./cluster/restarts.ts";
 
 export interface RunningNode extends Member {
   readonly logPath: string;
-  readonly restarts: RestartLimiter;
   child: Child;
   /**
    * `paused` and `down` mean that `slotmesh chaos` paused or stopped the node. `crashed` means that a restart
    * is pending. `ended` means that the node exited and is not restarted automatically.
    */
   state: "running" | "paused" | "crashed" | "starting" | "ended" | "down";
-  /** After a crash, failed restarts are retried until this time. */
-  retryUntilMs: number;
 }
 
 export const portOf = ({ port }: RunningNode): number => port;

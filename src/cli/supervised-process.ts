@@ -1,4 +1,4 @@
-// Keeps one child process running: restarts it whenever it exits, with a growing delay.
+// Keeps one child process running: restarts it when it exits, with a growing delay.
 import type { HostLog } from "../admin/host/host.ts";
 import { type Child, type ExitStatus, startChild } from "../io/children.ts";
 import { monotonicMs, pause } from "../io/clock.ts";
@@ -20,8 +20,15 @@ export interface ProcessOptions {
   args(): readonly string[];
   /** Returns the reason why the process must not start yet, or undefined. A rejection counts as a reason. */
   prepare(waitedMs: number): Promise<string | undefined>;
+  /** With false, `run` rejects with that reason instead of asking again. Default: true. */
+  readonly waitsToStart?: boolean;
+  /** Returns the messages that the next process receives at its start. */
+  messages?(): readonly unknown[];
+  /** Returns false to end `run` after this exit. Default: always restart. */
+  shouldRestart?(ending: ExitStatus): boolean;
   /** Called when `problem` may have changed. */
-  onChange(): void;
+  onChange?(): void;
+  onStart?(child: Child): unknown;
   onRestart?(): void;
 }
 
@@ -40,16 +47,17 @@ export class SupervisedProcess {
   }
 
   async run(): Promise<void> {
-    const { name } = this.options;
+    const { name, logPath } = this.options;
     for (let delayMs = FIRST_DELAY_MS; ; delayMs = Math.min(2 * delayMs, MAX_DELAY_MS)) {
       const args = await this.#untilPrepared();
       if (args === undefined || this.#isStopping) return;
       const startedAtMs = monotonicMs();
-      this.#child = startChild([...ownCommand(), ...args], this.options.logPath);
+      this.#child = startChild([...ownCommand(), ...args], logPath, undefined, this.options.messages?.());
+      this.options.onStart?.(this.#child);
       this.log.notice(`Started ${name} as process ${this.#child.pid}.`);
       this.#report(undefined);
       const ending = await this.#child.ended;
-      if (this.#isStopping) return;
+      if (this.#isStopping || this.options.shouldRestart?.(ending) === false) return;
       this.#child = undefined;
       if (this.#isSuspended) {
         this.#isSuspended = false;
@@ -91,8 +99,10 @@ export class SupervisedProcess {
       try {
         const reason = await options.prepare(monotonicMs() - sinceMs);
         if (reason === undefined) return options.args();
+        if (options.waitsToStart === false) throw new Error(reason);
         this.#report(`${options.name} does not start yet: ${reason}`);
       } catch (error) {
+        if (options.waitsToStart === false) throw error;
         this.#report(`${options.name} does not start yet: ${pathAndReasonOf(error)}`);
       }
     }
@@ -101,6 +111,6 @@ export class SupervisedProcess {
 
   #report(problem: string | undefined): void {
     this.problem = problem;
-    this.options.onChange();
+    this.options.onChange?.();
   }
 }

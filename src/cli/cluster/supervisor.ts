@@ -1,15 +1,11 @@
 // The supervisor process of `slotmesh cluster`. It starts one process per node, forms the cluster, and
 // monitors the processes.
-//
-// A node that exits or is killed is reported but not restarted, so that the user can watch the cluster handle
-// the failure. Only a node that crashes because of an internal error is restarted automatically, a limited
-// number of times. The supervisor also listens on a control socket, through which `slotmesh chaos` injects
-// faults.
+// The supervisor also listens on a control socket, through which `slotmesh chaos` injects faults.
 import { CommandLink, retryOn, withLink, withLinks } from "../../client/command-link.ts";
 import { causeOf, isErrorReply } from "../../client/errors.ts";
 import type { Target } from "../../client/resp-client.ts";
 import type { Dashboard } from "../../dashboard/dashboard.ts";
-import { startChild, type ExitStatus } from "../../io/children.ts";
+import type { ExitStatus } from "../../io/children.ts";
 import { after, steadyMs } from "../../io/clock.ts";
 import {
   absolute,
@@ -26,24 +22,20 @@ import {
   ignoreSignals,
   isIgnored,
   onSignal,
-  ownCommand,
   print,
   printError,
   printWarning,
   SAME_SIGNAL_MS,
   setProcessTitle,
 } from "../../io/process.ts";
-import { reasonOf } from "../../io/reason.ts";
 import { StartError } from "../../io/serving/start-error.ts";
 import type { Listener } from "../../io/sockets.ts";
 import { retryWhile } from "../../io/time/polling.ts";
 import { TlsError } from "../../io/tls/errors.ts";
 import { provideCertificates } from "../../local-cluster/local-tls.ts";
 import { recordPinned } from "../../local-cluster/pinned-marker.ts";
-import { CRASH_EXIT_CODE } from "../../server/introspection/crash-report.ts";
 import { listenForControl } from "../chaos/control-socket.ts";
 import { Faults, type Supervised } from "../chaos/faults.ts";
-import { describeExit } from "../describe-exit.ts";
 import { provideEngine } from "../engine-build.ts";
 import type { RestService } from "../rest/service.ts";
 import type { RunningNode } from "../running-node.ts";
@@ -53,9 +45,9 @@ import { planCluster, type ClusterPlan } from "./cluster-plan.ts";
 import type { Formation, Ready } from "./formation.ts";
 import { Launcher } from "./launcher.ts";
 import { isSecretFlag } from "./node-flags.ts";
+import { describeNodeExit, NodeProcesses } from "./node-processes.ts";
 import type { OwnProxy } from "./own-proxy.ts";
 import { requireDistinct, requireFreePorts } from "./ports.ts";
-import { RestartLimiter } from "./restarts.ts";
 import { SentinelFormation } from "./sentinel-formation.ts";
 
 /** Base timeout for the nodes to respond, and then again for them to agree about the topology. */
@@ -71,13 +63,6 @@ const POLL_MS = 10;
 /** Number of log lines to show for a node that fails to start. */
 const SHOWN_LINES = 8;
 
-/** A crashed node is restarted at most this many times within `RESTARTS_WITHIN_MS`. */
-const MAX_RESTARTS = 3;
-const RESTARTS_WITHIN_MS = 10_000;
-/** How long and how often to retry a failed restart. Another socket may briefly use the node's port. */
-const RETRY_MS = 60_000;
-const RETRY_EVERY_MS = 1000;
-
 /** Runs a cluster until a signal stops it or all nodes have exited, then exits the process. */
 export async function runCluster(args: readonly string[]): Promise<never> {
   const plan = planCluster(args);
@@ -90,7 +75,17 @@ export async function runCluster(args: readonly string[]): Promise<never> {
 class Supervisor implements Supervised {
   readonly #dir: string;
   readonly #formation: Formation;
-  readonly nodes: RunningNode[] = [];
+  readonly #processes: NodeProcesses = new NodeProcesses({
+    phase: () => (this.#isStopping ? "stopping" : this.#isReady ? "running" : "forming"),
+    faultMessages: () => this.#faults.network.activeFaultMessages,
+    untilReplaced: (port) => this.untilReplaced(port),
+    untilAnswering: (node) =>
+      withLink(this.connectTo(node), (link) =>
+        retryOn("LOADING ", steadyMs() + this.#readyTimeoutMs(), () => link.ask("PING")),
+      ),
+    onAllExited: () => this.#end(),
+  });
+  readonly nodes = this.#processes.nodes;
   readonly #links: CommandLink[] = [];
   readonly #faults = new Faults(this);
   #launcher: Launcher | undefined;
@@ -203,61 +198,8 @@ class Supervisor implements Supervised {
     const certificates =
       tls?.hasCertificate === false ? await provideCertificates(this.#dir, host) : undefined;
     this.#launcher = new Launcher(this.plan, certificates);
-    for (const member of this.#formation.prepare(this.#dir, this.#launcher)) {
-      const logPath = `${member.dir}/node.log`;
-      const restarts = new RestartLimiter(MAX_RESTARTS, RESTARTS_WITHIN_MS);
-      const child = startChild([...ownCommand(), ...member.args()], logPath);
-      const node: RunningNode = { ...member, logPath, restarts, child, state: "running", retryUntilMs: 0 };
-      this.nodes.push(node);
-      this.#watch(node);
-    }
-  }
-
-  #watch(node: RunningNode): void {
-    void node.child.ended.then((ending) => this.#onNodeExit(node, ending));
-  }
-
-  #onNodeExit(node: RunningNode, ending: ExitStatus): void {
-    if (node.state === "down") return;
-    const wasStarting = node.state === "starting";
-    node.state = "ended";
-    if (this.#isStopping || !this.#isReady) return;
-    const isCrash = "code" in ending && ending.code === CRASH_EXIT_CODE;
-    if (isCrash && node.restarts.tryRestart(steadyMs())) {
-      void this.#restartAfterCrash(node);
-      return;
-    }
-    if (!isCrash && wasStarting && steadyMs() < node.retryUntilMs) {
-      node.state = "crashed";
-      after(RETRY_EVERY_MS, () => void this.start(node));
-      return;
-    }
-    const limitNote = isCrash ? `, more than ${MAX_RESTARTS} times in ${RESTARTS_WITHIN_MS / 1000} s` : "";
-    printError(
-      `node ${node.port} (process ${node.child.pid}) ${describe(ending)}${limitNote}. ${this.#reportRemaining()}\n`,
-    );
-    printError(`its log: ${node.logPath}\n`);
-  }
-
-  /** Describes the remaining nodes after one has exited. If none remains, also ends the run. */
-  #reportRemaining(): string {
-    if (this.nodes.some(({ state }) => state !== "ended")) return "The other nodes keep running.";
-    this.#end();
-    return "All nodes have exited.";
-  }
-
-  async #restartAfterCrash(node: RunningNode): Promise<void> {
-    node.state = "crashed";
-    const { port, child, logPath } = node;
-    const ending = describe({ code: CRASH_EXIT_CODE });
-    printError(`node ${port} (process ${child.pid}) ${ending}; see ${logPath}\n`);
-    const reason = await this.untilReplaced(port);
-    if (reason !== undefined && !this.#isStopping) {
-      node.state = "ended";
-      return printError(`node ${port} is not restarted, because ${reason}. ${this.#reportRemaining()}\n`);
-    }
-    node.retryUntilMs = steadyMs() + RETRY_MS;
-    await this.start(node);
+    for (const member of this.#formation.prepare(this.#dir, this.#launcher))
+      await this.#processes.add(member);
   }
 
   untilReplaced(port: number): Promise<string | undefined> {
@@ -268,31 +210,8 @@ class Supervisor implements Supervised {
     return this.#formation.untilReplaced(port, others);
   }
 
-  /** Restarts a node that has exited. Resolves when the node responds or exits again. */
-  async start(node: RunningNode, messages: readonly string[] = []): Promise<void> {
-    if (this.#isStopping) return;
-    const { port, logPath } = node;
-    try {
-      const command = [...ownCommand(), ...node.args()];
-      const faults = [...this.#faults.network.activeFaultMessages, ...messages];
-      node.child = startChild(command, logPath, undefined, faults);
-    } catch (error) {
-      node.state = "ended";
-      const reason = `${logPath}: ${reasonOf(error)}`;
-      return printError(`node ${port} cannot be restarted: ${reason}. ${this.#reportRemaining()}\n`);
-    }
-    node.state = "starting";
-    this.#watch(node);
-    const { child } = node;
-    const answered = async (): Promise<void> => {
-      await withLink(this.connectTo(node), (link) =>
-        retryOn("LOADING ", steadyMs() + this.#readyTimeoutMs(), () => link.ask("PING")),
-      );
-      if (node.child !== child || node.state !== "starting") return;
-      node.state = "running";
-      printError(`node ${port} was restarted as process ${child.pid}\n`);
-    };
-    await Promise.race([answered().catch(() => {}), child.ended]); // `#watch` handles an exit
+  start(node: RunningNode, messages: readonly string[] = []): Promise<void> {
+    return this.#processes.restart(node, messages);
   }
 
   async untilHealthy(): Promise<void> {
@@ -388,16 +307,10 @@ function isPermanent(error: unknown): boolean {
   return isErrorReply(error, "WRONGPASS");
 }
 
-function describe(ending: ExitStatus): string {
-  const isCrash = "code" in ending && ending.code === CRASH_EXIT_CODE;
-  return isCrash
-    ? `crashed because of an internal error (exit code ${CRASH_EXIT_CODE})`
-    : describeExit(ending);
-}
-
 function describeFailure(node: RunningNode, ending: ExitStatus): string {
   const tail = readText(node.logPath).trimEnd().split("\n").slice(-SHOWN_LINES);
-  return [`node ${node.port} ${describe(ending)} before it was ready; the end of its log:`, ...tail].join(
-    "\n  ",
-  );
+  return [
+    `node ${node.port} ${describeNodeExit(ending)} before it was ready; the end of its log:`,
+    ...tail,
+  ].join("\n  ");
 }

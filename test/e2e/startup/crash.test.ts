@@ -137,13 +137,13 @@ describe("slotmesh cluster", () => {
   async function start(
     masters: number,
     replicas: number,
-    { flags = [] as string[], bunFlags = [] as string[] } = {},
+    { flags = [] as string[] } = {},
   ): Promise<{ child: Child; ports: number[] }> {
     const count = masters * (1 + replicas);
     const firstPort = await freePortRun(count);
     const shape = ["--masters", String(masters), "--replicas", String(replicas), "--port", String(firstPort)];
     const directives = ["--cluster-node-timeout", "1000", "--enable-debug-command", "yes"];
-    const command = [process.execPath, ...bunFlags, MAIN, "cluster", ...shape, ...directives, ...flags];
+    const command = [process.execPath, MAIN, "cluster", ...shape, ...directives, ...flags];
     const child = spawn(scope, command, { cwd: ROOT, group: true });
     await child.waitForOutput("ready in");
     return { child, ports: Array.from({ length: count }, (_, i) => firstPort + i) };
@@ -219,21 +219,17 @@ describe("slotmesh cluster", () => {
     expect((await child.stop("SIGINT")).code).toBe(0);
   }, 120_000);
 
-  test("stops restarting a node that crashes repeatedly", async () => {
-    // The supervisor's clock is frozen, because three restarts can take longer than 10 s on a busy machine.
-    const preload = `${tempDir(scope)}/frozen-clock.js`;
-    writeFileSync(preload, "performance.now = () => 0;");
-    const { child, ports } = await start(1, 0, { bunFlags: ["--preload", preload] });
+  test("restarts a node after each crash, but not after another exit", async () => {
+    const { child, ports } = await start(1, 0);
     const [port = 0] = ports;
-    for (let restarts = 1; restarts <= 3; restarts++) {
+    for (let restarts = 1; restarts <= 4; restarts++) {
       await crash(port);
       await child.waitForOutput(new RegExp(`(was restarted.*){${restarts}}`, "s"));
     }
-    await crash(port);
-    await child.waitForOutput("All nodes have exited.");
+    await redisCli(["-p", port, "shutdown", "nosave"]);
     const { code, output } = await child.exited;
     expect(output.match(/crashed because of an internal error/g)).toHaveLength(4);
-    expect(output).toContain("(exit code 70), more than 3 times in 10 s. All nodes have exited.");
+    expect(output).toContain("All nodes have exited.");
     expect(code).toBe(1);
   }, 120_000);
 
@@ -247,7 +243,7 @@ describe("slotmesh cluster", () => {
     await crash(port);
     const { code, output } = await child.exited;
     expect(output).toMatch(
-      new RegExp(`node ${port} cannot be restarted: .*node.log: .*All nodes have exited.`),
+      new RegExp(`node ${port} cannot be restarted: .*All nodes have exited.\\nits log: .*node.log`),
     );
     expect(code).toBe(1);
   }, 120_000);

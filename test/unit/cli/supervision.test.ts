@@ -1,20 +1,8 @@
-// Tests when the supervisor restarts a crashed node. Restarts are rate-limited, and a crashed master is not
-// restarted while its replica is expected to take over.
+// Tests when the supervisor restarts a crashed node. A crashed master is not restarted while
+// its replica is expected to take over.
 import { expect, test } from "bun:test";
 import { parseView } from "../../../src/admin/node-view.ts";
-import { RestartLimiter } from "../../../src/cli/cluster/restarts.ts";
 import { awaitsTakeover } from "../../../src/local-cluster/restart-policy.ts";
-
-test("restarts are limited within a sliding window", () => {
-  const restarts = new RestartLimiter(3, 10_000);
-  expect([0, 1, 9999, 9999].map((atMs) => restarts.tryRestart(atMs))).toEqual([true, true, true, false]);
-  expect([10_000, 10_000, 10_001, 10_002].map((atMs) => restarts.tryRestart(atMs))).toEqual([
-    true,
-    false,
-    true,
-    false,
-  ]);
-});
 
 const line = (id: string, port: number, flags: string, master: string, slots: string): string =>
   `${id} 127.0.0.1:${port}@${port + 10_000} ${flags} ${master} 0 0 1 connected ${slots}`.trim();
