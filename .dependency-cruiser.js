@@ -6,7 +6,7 @@ const LAYERS = {
     bucket client proxy server admin copy local-cluster http dashboard embed cli tooling`,
   "src/server": `base connections access writes pubsub execution persistence replication migration cluster peers
     search series settings sentinel introspection lifecycle`,
-  "src/proxy": "routing config upstream connection sharded pinned",
+  "src/proxy": "routing config upstream connection sharded pinned inner",
   assembly: `base heap wire formats table tree quicklist streamstore kinds columns vector keyspace eviction prefetch
     pipeline keys hyperloglog string bitmap list hash set zset geo stream calls rdb modules search services debug lua`,
 };

@@ -3,6 +3,7 @@ import { SLOT_COUNT } from "../../assembly/abi.ts";
 
 export interface Redirect {
   readonly kind: "MOVED" | "ASK";
+  readonly slot: number;
   /** Empty means the host of the node that replied. */
   readonly host: string;
   readonly port: number;
@@ -22,5 +23,5 @@ export const withoutSecret = (error: string): string =>
 export function parseRedirect(error: string): Redirect | undefined {
   const [, kind, slot, host = "", port] = /^(MOVED|ASK) (\d+) (.*):(\d+)$/.exec(withoutSecret(error)) ?? [];
   if (kind === undefined || Number(slot) >= SLOT_COUNT) return undefined;
-  return { kind: kind as Redirect["kind"], host, port: Number(port) };
+  return { kind: kind as Redirect["kind"], slot: Number(slot), host, port: Number(port) };
 }

@@ -176,6 +176,11 @@ export interface Command {
   /** ACL categories to add to (`name`) or remove from (`-name`) those that the group and flags imply. */
   readonly categories?: readonly (AclCategory | `-${AclCategory}`)[];
   readonly tips?: readonly string[];
+  /**
+   * In a cluster, the command concerns every node, although Redis's tips do not say so or define no merge. "any" returns
+   * one of the equal replies, and "joined" concatenates the arrays.
+   */
+  readonly onAllNodes?: "any" | "joined";
   /** Options that apply to all keys together. The proxy does not split a request that has one of them. */
   readonly atomicWith?: readonly string[];
   readonly history?: readonly (readonly [since: string, change: string])[];

@@ -401,7 +401,7 @@ export interface EmbeddedDeployment extends TlsAccess, AssumedPresent<CommandsIn
   readonly clock: EmbeddedClock;
   /**
    * Runs one request on the master that owns its keys, and resolves with its reply:
-   * `await cluster.command("SET", "key", "value")`. Commands such as `MGET`, `DBSIZE`, `SCAN` and `CONFIG SET`
+   * `await cluster.command("SET", "key", "value")`. Commands such as `MGET`, `DBSIZE`, `SCAN`, `PUBSUB` and `CONFIG SET`
    * cover the whole cluster; other commands without keys run on one master. A script fails if it calls a
    * command such as `KEYS` on one of several shards. A Sentinel set uses the current master of `mymaster`.
    *

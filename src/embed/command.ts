@@ -7,15 +7,18 @@ import { type CommandMethods, commandMethods } from "./command-methods.ts";
 import { dataNodesOf, type HandleNodes } from "./deployment.ts";
 import type { EmbeddedNode } from "./nodes/node.ts";
 import { type Call, trackCall, untilCallsRun } from "./requests/calls.ts";
-import type * as Routing from "./requests/routing.ts";
+import type { RequestListener } from "./requests/request.ts";
 import { readString } from "./validation/arguments.ts";
 import { invalid, typeOf } from "./validation/values.ts";
 
 /** Requests need no I/O, so a long series of them would starve the event loop. It yields after this time. */
 const TIME_SLICE_MS = 2;
 
-const queues = new WeakMap<HandleNodes | EmbeddedNode, Sequence>();
-let routing: Promise<typeof Routing> | undefined;
+type Send = (request: Uint8Array, database: number, listener: RequestListener) => Promise<CommandReply>;
+
+const queues = new WeakMap<HandleNodes | EmbeddedNode, { queue: Sequence; loaded: Promise<Send> }>();
+/** Resolves when the code for all calls so far has been loaded. */
+let loading: Promise<unknown> | undefined;
 let yieldedAtMs = 0;
 
 export const commandMethodsOf = (deployment: HandleNodes): CommandMethods =>
@@ -24,6 +27,13 @@ export const commandMethodsOf = (deployment: HandleNodes): CommandMethods =>
 export const commandMethodsOn = (node: EmbeddedNode): CommandMethods =>
   commandMethods((database, words) => enqueue(node, node, database, words));
 
+/** Only a cluster needs the proxy's code. */
+async function loadSender(target: HandleNodes | EmbeddedNode): Promise<Send> {
+  if ("kind" in target && target.kind === "cluster")
+    return (await import("./requests/cluster/routing.ts")).runOnCluster.bind(undefined, target.cluster);
+  return (await import("./requests/routing.ts")).runOnNode.bind(undefined, target);
+}
+
 async function enqueue(
   target: HandleNodes | EmbeddedNode,
   node: EmbeddedNode,
@@ -31,11 +41,16 @@ async function enqueue(
   words: readonly unknown[],
 ): Promise<CommandReply> {
   const request = encodeCall(words);
-  const queue = queues.get(target) ?? new Sequence();
-  queues.set(target, queue);
-  const loaded = (routing ??= import("./requests/routing.ts"));
+  const { queue, loaded } = queues.getOrInsertComputed(target, () => {
+    const sender = loadSender(target);
+    loading = Promise.all([loading, sender]).then(
+      () => {},
+      () => {},
+    ); // the call reports a failure
+    return { queue: new Sequence(), loaded: sender };
+  });
   const run = async (call: Call, settle: (reply: Promise<CommandReply>) => void): Promise<void> => {
-    const { send } = await loaded;
+    const send = await loaded;
     if (processMs() - yieldedAtMs > TIME_SLICE_MS) {
       await untilSoon();
       yieldedAtMs = processMs();
@@ -49,7 +64,7 @@ async function enqueue(
         call.isBlocked = false;
         call.steps++;
       };
-      const reply = send(target, request, database, { onBlocked, onRetry });
+      const reply = send(request, database, { onBlocked, onRetry });
       settle(reply);
       reply.then(() => runNext(), runNext);
     });
@@ -62,7 +77,7 @@ async function enqueue(
 
 /** Like `untilCallsRun`, but does not count the time that the first call needs to load its code. */
 export async function untilCommandsRun(calls: readonly Call[], isPatient: boolean): Promise<void> {
-  if (calls.length > 0) await routing;
+  if (calls.length > 0) await loading;
   await untilCallsRun(calls, isPatient);
 }
 

@@ -17,7 +17,7 @@ export interface SentinelSet {
 }
 
 /** What the shared features use of a `Cluster`. That class uses them in turn, so it is not imported. */
-interface ClusterParts {
+export interface ClusterParts {
   readonly members: readonly { readonly node: EmbeddedNode; readonly handle: ClusterMember }[];
   readonly network: { partition(groups: readonly (readonly ClusterMember[])[]): void };
   heal(): void;

@@ -87,14 +87,16 @@ export class Pool implements SessionPool {
   #endedCount = 0;
   #failedCount = 0;
 
+  /** @param listed replaces the shards of the settings */
   constructor(
     public settings: PoolSettings,
     readonly log: Log,
     workerCounters: (pool: string) => Promise<readonly StatsTree[]>,
+    listed?: ShardSet,
   ) {
     this.users.replaceAll(settings.users);
     this.#stats = new StatsServer(this, () => workerCounters(this.settings.name));
-    this.set = this.#createShardSet(settings);
+    this.set = listed ?? this.#createShardSet(settings);
     this.hubs.add((this.hub = new PubSubHub(this.set)));
     this.hubs.add((this.notificationHub = new PubSubHub(this.set)));
     this.recipients = new Recipients(this.hubs, this.notificationHub);

@@ -22,6 +22,7 @@ const subcommands: readonly Command[] = [
   {
     ...admin,
     name: "deluser",
+    onAllNodes: "any",
     arity: -3,
     complexity: "O(1) amortized for a user of ordinary size.",
     syntax: "username...",
@@ -83,6 +84,7 @@ const subcommands: readonly Command[] = [
   {
     ...admin,
     name: "load",
+    onAllNodes: "any",
     arity: 2,
     complexity: PER_USER,
     summary: "Replaces all users with those in the ACL file.",
@@ -100,6 +102,7 @@ const subcommands: readonly Command[] = [
   {
     ...admin,
     name: "save",
+    onAllNodes: "any",
     arity: 2,
     complexity: PER_USER,
     summary: "Writes all users to the ACL file.",
@@ -108,6 +111,7 @@ const subcommands: readonly Command[] = [
   {
     ...admin,
     name: "setuser",
+    onAllNodes: "any",
     arity: -3,
     complexity: "O(N) for N rules in the request.",
     syntax: "username [rule...]",

@@ -15,6 +15,7 @@ export const commandLogRows: readonly Command[] = [
     subcommands: [
       {
         name: "get",
+        onAllNodes: "joined",
         arity: -2,
         flags: ["admin", "loading", "stale"],
         databases: "all",
@@ -67,6 +68,7 @@ export const commandLogRows: readonly Command[] = [
     subcommands: [
       {
         name: "get",
+        onAllNodes: "joined",
         arity: 4,
         flags: ["admin", "loading", "stale"],
         databases: "all",

@@ -64,6 +64,7 @@ export const serverFamily = family("server", [
       },
       {
         name: "resetstat",
+        onAllNodes: "any",
         arity: 2,
         flags: ["admin", "noscript", "loading", "stale"],
         since: "2.0.0",
@@ -73,6 +74,7 @@ export const serverFamily = family("server", [
       },
       {
         name: "rewrite",
+        onAllNodes: "any",
         arity: 2,
         flags: ["admin", "noscript", "loading", "stale"],
         since: "2.8.0",

@@ -1,5 +1,5 @@
 // Runs a line of the dashboard's console. This file enforces read-only mode and confirmations, so neither depends
-// on the page.
+// on the page. In a cluster, a request for data goes through a pool of the proxy, unless the user has chosen a node.
 import { listsSecret } from "../../admin/listed-secrets.ts";
 import { bytesOf } from "../../base/byte-text.ts";
 import { escapeStart } from "../../base/key-text.ts";
@@ -8,7 +8,9 @@ import { tryQuery } from "../../client/command-link.ts";
 import { OperatorError } from "../../client/errors.ts";
 import { parseRedirect, withoutSecret } from "../../client/redirect.ts";
 import { displayNameOf } from "../../commands/table.ts";
+import { pinnedSlotOf } from "../../engine/pinned-slots.ts";
 import { reasonOf } from "../../io/reason.ts";
+import { coversAllShards } from "../../proxy/routing/route.ts";
 import { withoutArguments } from "../../resp/errors.ts";
 import { hasCredentials } from "../keys/redaction.ts";
 import type { ConnectableNode, Monitor } from "../polling/monitor.ts";
@@ -18,13 +20,12 @@ import { type Effect, effectOf } from "./effects.ts";
 import { type Exchange, exchange } from "./exchange.ts";
 import type { Confirmation, ConsoleRequest, ConsoleResult, NodeReply } from "./model.ts";
 import { formatReply } from "./reply-text.ts";
-import { redirectTarget, route, usesDatabase } from "./routing.ts";
+import { ownersOf, route, slotsOf, usesDatabase } from "./routing.ts";
 
 const TIMEOUT_MS = 30_000;
 /** The nodes that receive a command share this limit, down to the minimum. */
 const MAX_REPLY_BYTES = 131_072;
 const MIN_REPLY_BYTES = 8192;
-const MAX_REDIRECTS = 5;
 const MAX_NAME_BYTES = 64;
 
 export interface ConsoleOptions {
@@ -35,6 +36,7 @@ export interface ConsoleOptions {
 }
 
 type Nodes = readonly ConnectableNode[];
+type Origin = { node: string; redirectedFrom?: string | undefined };
 
 /** Rejects with an OperatorError if the line is invalid or refused. */
 export async function runLine(
@@ -58,41 +60,62 @@ export async function runLine(
   if (isGuarded && (await Promise.all(chosen.map(mayListSecret))).includes(true))
     throw new OperatorError(refusalOf(line, "secret", canChange)!);
 
-  const request = line.words.map(bytesOf);
-  // Like the preview of a key, a read-only console should not affect eviction.
-  const noTouch = !canChange && line.keys.length > 0 ? [["CLIENT", "NO-TOUCH", "ON"]] : [];
+  const options: Exchange = {
+    request: line.words.map(bytesOf),
+    // Like the preview of a key, a read-only console should not affect eviction.
+    prefixes: !canChange && line.keys.length > 0 ? [["CLIENT", "NO-TOUCH", "ON"]] : [],
+    maxReplyBytes: MAX_REPLY_BYTES,
+    timeoutMs,
+    signal,
+    database,
+  };
+  const isPinned = pinnedOwnerOf(nodes, database) !== undefined && usesDatabase(line);
+
+  /** @param first the node that has redirected the request */
+  async function askPool(owners: Nodes, slot?: number, first?: ConnectableNode): Promise<ConsoleResult> {
+    const { exchangeOnPool } = await import("./cluster-pool.ts");
+    const origin: Origin = { node: owners.map(({ name }) => name).join(", "), redirectedFrom: first?.name };
+    const hasOneOwner = owners.length === 1 && (slot !== undefined || slotsOf(line).length > 0);
+    const onRedirect = (target: string): void => {
+      if (!hasOneOwner) return;
+      origin.redirectedFrom ??= origin.node;
+      origin.node = target;
+    };
+    const reply = exchangeOnPool(monitor, nodes, { ...options, slot, onRedirect });
+    return { kind: "replies", replies: [await describeOutcome(line, reply, origin)] };
+  }
+
+  if (isCluster && nodeId === undefined) {
+    const slots = slotsOf(line);
+    if (isPinned) return await askPool(chosen, pinnedSlotOf(database));
+    if (slots.length > 0) return await askPool(chosen, line.row === undefined ? slots[0] : undefined);
+    if (line.row !== undefined && coversAllShards(line.row)) return await askPool(chosen);
+  }
+
   const maxReplyBytes = Math.max(MIN_REPLY_BYTES, Math.floor(MAX_REPLY_BYTES / chosen.length));
-  const hasSlot =
-    line.keys.length > 0 || (pinnedOwnerOf(nodes, database) !== undefined && usesDatabase(line));
-  async function ask(first: ConnectableNode): Promise<NodeReply | Confirmation> {
-    let node = first;
-    const isClusterReplica = isCluster && node.role === "replica" && hasSlot;
-    let prefixes = isClusterReplica ? [["READONLY"]] : [];
-    for (let redirects = 0; ; redirects++) {
-      const origin = { node: node.name, redirectedFrom: node === first ? undefined : first.name };
-      const options: Exchange = {
-        request,
-        prefixes: [...noTouch, ...prefixes],
-        maxReplyBytes,
-        timeoutMs,
-        signal,
-        database: node.role === "sentinel" ? 0 : database,
-      };
-      const reply = await exchange(node.target, options).catch((error: unknown) => ({ error }));
-      if (typeof reply !== "string") return { ...origin, text: reasonOf(reply.error), isError: true };
-      const redirect = isCluster && reply.startsWith("-") ? parseRedirect(reply.slice(1, -2)) : undefined;
-      const canFollow = redirect !== undefined && chosen.length === 1 && redirects < MAX_REDIRECTS;
-      const next = canFollow ? redirectTarget(redirect, node, nodes) : undefined;
-      // Only a script redirects to its own node, and the script must not run twice.
-      if (next === undefined || next === node) return { ...origin, ...describeReply(line, reply) };
-      if (needsConfirmation(next)) return confirmationOf(line, [next], confirmedIds);
-      node = next;
-      prefixes = redirect?.kind === "ASK" ? [["ASKING"]] : [];
+  const exchanges = chosen.map(({ role, target }) => {
+    const readsReplica = isCluster && role === "replica" && (line.keys.length > 0 || isPinned);
+    const prefixes = [...options.prefixes, ...(readsReplica ? [["READONLY"]] : [])];
+    return exchange(target, {
+      ...options,
+      prefixes,
+      maxReplyBytes,
+      database: role === "sentinel" ? 0 : database,
+    });
+  });
+  if (isCluster && chosen.length === 1) {
+    const reply = await exchanges[0]!.catch(() => "");
+    const redirect = reply.startsWith("-") ? parseRedirect(reply.slice(1, -2)) : undefined;
+    const owners = redirect === undefined ? [] : ownersOf([redirect.slot], nodes);
+    // A script on the slot's owner may have returned the redirect itself, and must not run twice.
+    const mayHaveRun = line.row?.command.runs !== undefined && owners[0] === chosen[0];
+    if (owners.length > 0 && !mayHaveRun) {
+      if (owners.some(needsConfirmation)) return confirmationOf(line, owners, confirmedIds);
+      return await askPool(owners, redirect!.slot, chosen[0]);
     }
   }
-  const outcomes = await Promise.all(chosen.map(ask));
-  const replies = outcomes.filter((outcome) => "text" in outcome);
-  return outcomes.find((outcome) => "question" in outcome) ?? { kind: "replies", replies };
+  const replies = exchanges.map((each, i) => describeOutcome(line, each, { node: chosen[i]!.name }));
+  return { kind: "replies", replies: await Promise.all(replies) };
 }
 
 const commandNameOf = ({ row, words }: CommandLine): string =>
@@ -125,6 +148,13 @@ function confirmationOf(line: CommandLine, nodes: Nodes, confirmedIds: readonly 
     nodeIds: [...new Set([...confirmedIds, ...nodes.map(({ id }) => id)])],
   };
 }
+
+/** @param origin read once the reply has arrived */
+const describeOutcome = (line: CommandLine, reply: Promise<string>, origin: Origin): Promise<NodeReply> =>
+  reply.then(
+    (text) => ({ ...origin, ...describeReply(line, text) }),
+    (error: unknown) => ({ ...origin, text: reasonOf(error), isError: true }),
+  );
 
 function describeReply({ row, words }: CommandLine, reply: string): Omit<NodeReply, "node"> {
   const isError = reply.startsWith("-");

@@ -8,7 +8,7 @@ export interface ConsoleRequest {
   readonly nodeId?: string | undefined;
   /** Default: 0. */
   readonly database?: number | undefined;
-  /** The `nodeIds` of a `Confirmation`. A destructive command is sent to no other node. */
+  /** The `nodeIds` of a `Confirmation`. A destructive command reaches another node only if its keys have moved there. */
   readonly confirmedIds?: readonly string[] | undefined;
 }
 
@@ -21,7 +21,7 @@ export interface Confirmation {
 }
 
 export interface NodeReply {
-  /** The name of the node that answered, or that failed to answer. */
+  /** The name of the node that answered or failed to answer, or the names of the nodes whose replies were merged. */
   readonly node: string;
   /** The name of the first node, if that node redirected the request. */
   readonly redirectedFrom?: string | undefined;

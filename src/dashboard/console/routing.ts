@@ -1,9 +1,8 @@
-// Chooses the nodes that receive a console command.
+// Chooses the nodes that receive a console command, or whose data the pool needs for it.
 import { bytesOf } from "../../base/byte-text.ts";
-import { isSameAddress } from "../../client/address.ts";
 import { OperatorError } from "../../client/errors.ts";
-import type { Redirect } from "../../client/redirect.ts";
 import { slotOf } from "../../client/slots.ts";
+import { coversAllShards } from "../../proxy/routing/route.ts";
 import { fanOutOf } from "../../proxy/routing/tips.ts";
 import type { Snapshot } from "../polling/model.ts";
 import type { ConnectableNode } from "../polling/monitor.ts";
@@ -47,15 +46,27 @@ function defaultNodes(line: CommandLine, kind: Snapshot["kind"], nodes: Nodes): 
   return masters.toSorted((a, b) => (a.masterName! < b.masterName! ? -1 : 1)).slice(0, 1);
 }
 
-function clusterNodes({ row, keys, words }: CommandLine, nodes: Nodes): Nodes {
-  const masters = nodes.filter(servesKeys);
+/** Returns the slots that a line of a cluster needs. The pool runs a script without keys on the owner of slot 0. */
+export function slotsOf({ row, keys, words }: CommandLine): readonly number[] {
+  if (row?.command.runs !== undefined && keys.length === 0) return [0];
   // The first argument of an unknown command is usually its key. If it is not, the node redirects the request.
-  const key = row === undefined ? words[1] : keys[0]?.name;
-  if (key !== undefined) {
-    const slot = slotOf(bytesOf(key), 0, key.length);
-    const owner = masters.find(({ slots }) => slots.some(({ start, end }) => start <= slot && slot <= end));
-    if (owner !== undefined) return [owner];
-  }
+  const names = row === undefined ? words.slice(1, 2) : keys.map(({ name }) => name);
+  return names.map((name) => slotOf(bytesOf(name), 0, name.length));
+}
+
+export const ownersOf = (slots: readonly number[], nodes: Nodes): Nodes =>
+  nodes.filter(
+    (node) =>
+      servesKeys(node) &&
+      node.slots.some(({ start, end }) => slots.some((slot) => start <= slot && slot <= end)),
+  );
+
+function clusterNodes(line: CommandLine, nodes: Nodes): Nodes {
+  const { row } = line;
+  const masters = nodes.filter(servesKeys);
+  const owners = ownersOf(slotsOf(line), nodes);
+  if (owners.length > 0) return owners;
+  if (row !== undefined && coversAllShards(row) && masters.length > 0) return masters;
   const targets = fanOutOf(row?.command)?.targets;
   if (targets === "nodes") return nodes;
   if (targets === "masters" && masters.length > 0) return masters;
@@ -63,16 +74,3 @@ function clusterNodes({ row, keys, words }: CommandLine, nodes: Nodes): Nodes {
 }
 
 const anyOf = (nodes: Nodes): Nodes => [...nodes.filter(isHealthy), ...nodes].slice(0, 1);
-
-/** Returns only a member, so that no other address receives credentials. */
-export function redirectTarget(
-  { host, port }: Redirect,
-  from: ConnectableNode,
-  nodes: Nodes,
-): ConnectableNode | undefined {
-  const address = { host: host || from.host, port };
-  const exact = nodes.find((node) => isSameAddress(address, node) || isSameAddress(address, node.target));
-  // A node may be announced by a hostname that the monitor does not use.
-  const onPort = nodes.filter((node) => node.port === port);
-  return exact ?? (onPort.length === 1 ? onPort[0] : undefined);
-}

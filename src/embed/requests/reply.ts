@@ -28,12 +28,12 @@ export function decodeReply(bytes: Uint8Array): CommandReply {
   return reply;
 }
 
-/** Merges and decodes replies. For the merge "in order", each reply must be for one key. */
+/** Merges and decodes the replies of several nodes to a request without keys. */
 export function mergeReplies(replies: readonly Uint8Array[], merge: Merge): CommandReply {
   const merger = new Merger();
   try {
     for (const [part, reply] of replies.entries()) merger.add(reply, 0, reply.length, part);
-    const range = merger.merge(merge, { ofKey: [...replies.keys()], keyCounts: replies.map(() => 1) });
+    const range = merger.merge(merge, { ofKey: [], keyCounts: [] });
     return decodeReply(merger.bytes.subarray(...range));
   } finally {
     merger.release();

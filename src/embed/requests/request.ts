@@ -29,7 +29,6 @@ export class Request {
   readonly table: CommandTable;
   /** Undefined for an unknown command or a wrong number of arguments, which any node rejects. */
   readonly row: Row | undefined;
-  #latest: Exchange | undefined;
 
   /**
    * Throws an Error if the command concerns the state of a connection.
@@ -50,20 +49,17 @@ export class Request {
     refuseConnectionState(row);
   }
 
-  /** Runs the request, or one part of it, on a node. Resolves with the encoded reply. */
-  runOn(node: EmbeddedNode, flags?: ClientFlags, encoded = this.encoded): Promise<Uint8Array> {
-    const { reply, isWaiting } = (this.#latest = exchange(node, encoded, this.database, {
-      ...this.flags,
-      ...flags,
-    }));
-    // Only a later call may be able to end the wait: LPUSH, CLIENT UNPAUSE, SCRIPT KILL or an ABORT.
-    if (isWaiting && this.#mayWaitForCall(node)) this.listener.onBlocked();
-    return reply;
+  /** Runs the request on a node. Resolves with the encoded reply. */
+  runOn(node: EmbeddedNode): Promise<Uint8Array> {
+    return this.start(node, this.encoded, this.database).reply;
   }
 
-  /** True if the latest reply is that of a script or a function, which can return any error. */
-  get hasRunScript(): boolean {
-    return this.row?.command.runs !== undefined && this.#latest?.hasRun() === true;
+  /** Runs the request, one part of it, or a query that it needs. */
+  start(node: EmbeddedNode, encoded: Uint8Array, database: number, asking = false): Exchange {
+    const started = exchange(node, encoded, database, asking ? { ...this.flags, asking } : this.flags);
+    // Only a later call may be able to end the wait: LPUSH, CLIENT UNPAUSE, SCRIPT KILL or an ABORT.
+    if (started.isWaiting && this.#mayWaitForCall(node)) this.listener.onBlocked();
+    return started;
   }
 
   #mayWaitForCall({ running }: EmbeddedNode): boolean {

@@ -11,7 +11,7 @@ import { StartError } from "../../io/serving/start-error.ts";
 import { commandsWith, knownCommands, type ProxyCommands } from "../../proxy/commands.ts";
 import { Pool, waitUntilLocated } from "../../proxy/pool.ts";
 import type { ShardLink } from "../../proxy/upstream/link.ts";
-import { type ConnectionProfile, DEFAULT_PROFILE } from "../../proxy/upstream/profile.ts";
+import { type ConnectionProfile, DEFAULT_PROFILE, type ShardLogin } from "../../proxy/upstream/profile.ts";
 import { errorText, isError, replyWithin, sendRequest } from "../../proxy/upstream/reply-collector.ts";
 import { encodeRequest, type Part } from "../../resp/encode.ts";
 import { infoFields, releaseIn } from "../../resp/info-fields.ts";
@@ -24,7 +24,7 @@ const PROBE_TIMEOUT_MS = 1000;
 /** Clients can cause a discovery, so discoveries run at a limited rate. */
 const DISCOVERY_INTERVAL_MS = 10_000;
 
-export type LoginProfile = ConnectionProfile & Required<Pick<ConnectionProfile, "login">>;
+export type LoginProfile = ConnectionProfile & { readonly login: ShardLogin & Credentials };
 
 /**
  * Returns a function that runs `work` again only if its last success is older than the interval.

@@ -4,11 +4,10 @@ import { addressText } from "../../client/address.ts";
 import { CommandLink, withLink } from "../../client/command-link.ts";
 import { isRefused, shortReasonOf } from "../../client/errors.ts";
 import type { Target } from "../../client/resp-client.ts";
-import { DEFAULT_USER, unrestrictedRules } from "../../acl/users.ts";
 import { StartError } from "../../io/serving/start-error.ts";
 import type { PoolSettings } from "../../proxy/config/settings.ts";
 import type { OutboundTls } from "../../proxy/config/tls.ts";
-import { ACL_ENVIRONMENT } from "../../proxy/config/acl-environment.ts";
+import { innerPoolSettings } from "../../proxy/inner/settings.ts";
 import type { Credentials, Limits, RestBackend, ServerAccess } from "./options.ts";
 
 export const QUERY_TIMEOUT_MS = 10_000;
@@ -54,41 +53,22 @@ async function hasSlots(link: CommandLink): Promise<boolean> {
 const outboundTls = ({ tls, tlsServerName }: ServerAccess = {}): OutboundTls | undefined =>
   tls && { group: "redis_tls", settings: {}, context: tls, serverName: tlsServerName };
 
-/** The pool never listens, and leaves permissions to the servers. */
 export function poolSettings(backend: RestBackend, isCluster: boolean, limits: Limits): PoolSettings {
   const { addresses, sentinel } = backend;
   const address = sentinel === undefined ? addresses[0] : undefined;
   return {
-    name: "rest",
-    listen: { host: "", port: 0, mode: 0, backlog: 0, isShared: false },
-    spread: { hash: "fnv1a_64", distribution: "modula", hashTag: "" },
+    ...innerPoolSettings("rest"),
     shards: isCluster ? [] : [{ name: sentinel?.masterName ?? addressText(address!), weight: 1, address }],
     sentinels: sentinel === undefined ? [] : addresses,
     sentinelUser: sentinel?.username ?? "",
     sentinelPassword: passwordOf(sentinel ?? {}) ?? "",
     cluster: isCluster ? addresses : [],
-    readFrom: "master",
     user: backend.username ?? "",
     password: passwordOf(backend) ?? "",
-    users: new Map([[DEFAULT_USER, unrestrictedRules(ACL_ENVIRONMENT, "")]]),
     database: backend.database ?? 0,
-    workerCount: 1,
-    statsPort: 0,
-    maxClients: 0,
-    inputLimitBytes: Infinity,
     outputLimitBytes: limits.maxReplyBytes,
     timeoutMs: limits.replyTimeoutMs,
-    preconnects: false,
-    keepsAlive: false,
-    connectionCount: 1,
-    ejectsShards: false,
-    failureLimit: 1,
-    retryAfterMs: 0,
-    fansOut: true,
-    isProtected: false,
     refusesPartial: backend.refusesPartial ?? true,
-    compatVersion: "7.0",
-    listenerTls: undefined,
     shardTls: outboundTls(backend),
     sentinelTls: outboundTls(sentinel),
   };

@@ -2,8 +2,8 @@
 
 import type { Socket } from "node:net";
 import { bytesOf, byteText } from "../../base/byte-text.ts";
-import type { ClientSocket } from "../../proxy/connection/client-socket.ts";
 import { ProxyClient } from "../../proxy/connection/client.ts";
+import { InnerSocket } from "../../proxy/inner/socket.ts";
 import type { Pool } from "../../proxy/pool.ts";
 import { SessionSwitch } from "../../proxy/sessions.ts";
 import { type ShardLink, UnreachableError } from "../../proxy/upstream/link.ts";
@@ -22,46 +22,6 @@ const CLIENT_HAS_LEFT = bytesOf("-ERR the connection was closed\r\n");
 const EMPTY_TRANSACTION = [encodeRequest(["MULTI"]), encodeRequest(["EXEC"])];
 const NO_TRANSACTIONS = /^(NOPERM|EXECABORT|ERR unknown command)/;
 
-/** Stands in for a socket. The replies bypass it. */
-class InnerSocket implements ClientSocket {
-  readonly path = undefined;
-  readonly localAddress = "";
-  readonly localPort = 0;
-  readonly descriptor = -1;
-  readonly remoteAddress: string;
-  readonly remotePort: number;
-  readonly queuedBytes = 0;
-  isClosed = false;
-  onClosed = (): void => {};
-
-  constructor(http: Socket) {
-    this.remoteAddress = http.remoteAddress ?? "";
-    this.remotePort = http.remotePort ?? 0;
-  }
-
-  probeEof(): boolean {
-    return this.isClosed;
-  }
-
-  pauseInput(): void {}
-  resumeInput(): void {}
-  write(): void {}
-
-  close(): void {
-    if (this.isClosed) return;
-    this.isClosed = true;
-    this.onClosed();
-  }
-
-  finish(): void {
-    this.close();
-  }
-
-  abort(): void {
-    this.close();
-  }
-}
-
 export class PoolClient extends ProxyClient {
   declare readonly pool: Pool;
   /** The size of the replies to the current HTTP request. */
@@ -78,7 +38,7 @@ export class PoolClient extends ProxyClient {
   #reject: ((error: HttpError) => void) | undefined;
 
   constructor(http: Socket, pool: Pool, profile: LoginProfile) {
-    const socket = new InnerSocket(http);
+    const socket = new InnerSocket(http.remoteAddress, http.remotePort);
     super(
       { id: profile.login.id, connection: socket, profile },
       pool,

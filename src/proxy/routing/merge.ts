@@ -9,6 +9,8 @@ import type { Parts } from "./split.ts";
 export type Merge =
   /** Add up the integer replies. */
   | "sum"
+  /** Use the smallest integer, or the smallest one per element of arrays. */
+  | "least"
   /** The replies are all the same: use the first. */
   | "any"
   /** Use the first reply that is not an error. */
@@ -78,6 +80,8 @@ export class Merger {
       }
       case "sum":
         return this.#append(`:${this.#parts.reduce((sum, part) => sum + this.#number(part), 0)}\r\n`);
+      case "least":
+        return this.#least();
       case "every":
         return this.#every();
       case "joined":
@@ -101,6 +105,13 @@ export class Merger {
   #number({ from, to }: Part): number {
     if (this.bytes[from] !== NUMBER) throw new Error("a shard's reply is not an integer");
     return Number(decoder.decode(this.bytes.subarray(from + 1, to)));
+  }
+
+  #least(): readonly [from: number, to: number] {
+    const replies = this.#parts.map(({ from, to }) => readReply(this.bytes.subarray(from, to)));
+    const lists = replies.map((reply) => [reply].flat().map(Number));
+    const least = lists[0]!.map((_, i) => `:${Math.min(...lists.map((list) => list[i]!))}\r\n`);
+    return this.#append((Array.isArray(replies[0]) ? `*${least.length}\r\n` : "") + least.join(""));
   }
 
   #every(): readonly [from: number, to: number] {

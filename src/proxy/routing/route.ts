@@ -1,6 +1,7 @@
 // Decides how the proxy routes a command to its shards. The route is derived from the command's key specs and
 // from its `request_policy` and `response_policy` tips, which Redis defines for this purpose.
-import type { Command } from "../../commands/row.ts";
+import { type Command, coversKeyspace } from "../../commands/row.ts";
+import type { Row } from "../../commands/table.ts";
 import type { Merge } from "./merge.ts";
 import { fanOutOf } from "./tips.ts";
 
@@ -33,4 +34,10 @@ export function routeOf(command: Command): Route {
   // changes from their masters, and the proxy runs no scripts on them.
   const isForAll = (targets === "masters" || targets === "nodes") && !flags.includes("admin");
   return isForAll && canMerge ? { type: "everywhere", merge } : { type: "refused" };
+}
+
+/** True if the pool answers a command without keys from the keys or the subscribers of all shards, like KEYS or PUBSUB. */
+export function coversAllShards({ command, container, group }: Row): boolean {
+  if (container?.fullName === "pubsub") return command.name !== "help";
+  return group !== "scripting" && coversKeyspace(command) && fanOutOf(command) !== undefined;
 }

@@ -6,8 +6,8 @@ import type { Merge } from "./merge.ts";
 export interface FanOut {
   /** "owners" are the owners of the request's keys. A "special" command needs its own routing. */
   readonly targets: "nodes" | "masters" | "owners" | "special";
-  /** "least" is the smallest count. Undefined if the tips define no way to combine the replies. */
-  readonly merge: Merge | "least" | undefined;
+  /** Undefined if the row defines no way to combine the replies. */
+  readonly merge: Merge | undefined;
 }
 
 const TARGETS: Readonly<Record<string, FanOut["targets"]>> = {
@@ -27,6 +27,7 @@ const MERGES: Readonly<Record<string, FanOut["merge"]>> = {
 
 /** Returns undefined for a command that one node answers. */
 export function fanOutOf(command: Command | undefined): FanOut | undefined {
+  if (command?.onAllNodes !== undefined) return { targets: "nodes", merge: command.onAllNodes };
   const targets = TARGETS[policyOf(command, "request") ?? ""];
   if (targets === undefined) return undefined;
   const response = policyOf(command, "response");

@@ -132,7 +132,7 @@ export class Handshake {
       onReply: (_, reply) => void (this.checksScripts = byteText(reply).includes(SHARDING_FIELD)),
     };
     const { identity } = destination;
-    if (identity === undefined) return;
+    if (identity === undefined && destination.connectOptions.wantsNodeAddresses !== true) return;
     yield {
       request: toolNameRequest(this.link.connection),
       onReply: (error) => {
@@ -140,7 +140,7 @@ export class Handshake {
           this.#onLoginRefused("NOAUTH the node requires a password: set 'redis_auth'");
       },
     };
-    if (identity.isKnown && profile.login === undefined)
+    if (identity?.isKnown === true && profile.login === undefined)
       yield {
         request: ["CLUSTER", "SLOTS"],
         onReply: (error, reply) => {

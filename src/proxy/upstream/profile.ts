@@ -1,11 +1,12 @@
 // The state that a connection to a shard gets in its handshake.
+import type { Part } from "../../resp/encode.ts";
 
 /** Credentials that replace those of the pool. Without a password, the connection sends no AUTH. */
 export interface ShardLogin {
   /** Only profiles with the same ID share connections. */
   readonly id: number;
-  readonly username: string | undefined;
-  readonly password: string | Uint8Array | undefined;
+  readonly username: Part | undefined;
+  readonly password: Part | undefined;
   /** Once true, a late redirect or retry opens no connection, because nothing would close it. */
   isReleased?: boolean;
 }

@@ -7,6 +7,7 @@ import { encodeRequest } from "../../resp/encode.ts";
 import type { ReplyError } from "../../resp/errors.ts";
 import type { ShardLink } from "./link.ts";
 import { deliverReply, errorText, ignoreReply, type ReplyReceiver } from "./reply-collector.ts";
+import { isScript } from "./script-guard.ts";
 import type { Redirects, RedirectTarget } from "./shard-set.ts";
 import type { ProxyShard } from "./shard.ts";
 
@@ -17,6 +18,9 @@ export const ASKING = encodeRequest(["ASKING"]);
 export const PINNED_DATABASE_ADVICE =
   "use a pinned database: set cluster-pinned-databases yes on slotmesh nodes, and end the URL with /1";
 const MINUS = "-".charCodeAt(0);
+/** A node sends these errors before a script has written. Any other TRYAGAIN may be the script's own reply. */
+const SCRIPT_MAY_RETRY =
+  /^TRYAGAIN (Multiple keys request during rehashing of slot$|A failover is in progress)/;
 const SCRIPT_ACROSS_SLOTS =
   /^-ERR (Script|Command .* in script) attempted to access (a non local key|keys that do)/;
 
@@ -89,6 +93,7 @@ export class RedirectingRequest implements ReplyReceiver {
     if (++this.#redirects > MAX_REDIRECTS) return false;
     if (/^(LOADING|MASTERDOWN) /.test(error)) return this.#retryOnMaster();
     if (error.startsWith("TRYAGAIN ")) {
+      if (isScript(this.request) && !SCRIPT_MAY_RETRY.test(error)) return false;
       if (!this.retryContext.claimRetry()) return false;
       after(TRY_AGAIN_MS, () => this.send());
       return true;
@@ -98,6 +103,8 @@ export class RedirectingRequest implements ReplyReceiver {
       link: this.link,
     });
     if (found === undefined) return false;
+    // Only a script redirects to its own node, and the script must not run twice.
+    if (found.shard === this.link.destination && isScript(this.request)) return false;
     whenReady(found, () => {
       this.link = this.retryContext.linkTo(found.shard);
       if (found.isAsking) this.link.send(ignoreReply, ASKING);

@@ -57,7 +57,9 @@ test("a command goes to its key's owner, to all masters, or to the chosen node",
     { node: `${owner}`, text: "OK", isError: false },
   ]);
   expect(await run("EVAL_RO 'return 1' 1 b")).toMatchObject([{ node: `${other}` }]);
-  expect(new Set((await run("DBSIZE")).map(({ node }) => Number(node)))).toEqual(new Set([owner, other]));
+  expect(new Set((await run("PING")).map(({ node }) => Number(node)))).toEqual(new Set([owner, other]));
+  const [size] = await run("DBSIZE");
+  expect(new Set(size!.node.split(", ").map(Number))).toEqual(new Set([owner, other]));
   expect(await run("GET key", on(other))).toMatchObject([
     { node: `${owner}`, redirectedFrom: `${other}`, text: String.raw`"a b\xff"` },
   ]);
@@ -92,7 +94,7 @@ test("a destructive command reaches only nodes that were confirmed", async () =>
     question: expect.stringContaining(`Send DEL to ${owner} (master)?`),
   });
   expect(await textOf("EXISTS key")).toBe("(integer) 1");
-  expect(await run("FLUSHALL")).toMatchObject([{ text: "OK" }, { text: "OK" }]);
+  expect(await run("FLUSHALL")).toMatchObject([{ text: "OK" }]);
   expect(await textOf("EXISTS key")).toBe("(integer) 0");
 });
 
