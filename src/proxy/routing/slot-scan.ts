@@ -17,6 +17,7 @@
 // A restart of a master, a new epoch or a key that MIGRATE sends there counts as a move of its slots. To a proxy that is
 // younger than the iteration, all slots have moved.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
+import { addRanges, emptyBitmap, hasSlot, type SlotBitmap } from "../../base/slot-bitmap.ts";
 
 const SLOT_BITS = 14n;
 const START_TIME_BITS = 17n;
@@ -126,7 +127,7 @@ export function cursorOf({ startedAtSeconds, isListing, slot, masterCursor }: Sl
 
 /** A node's own slots, from the `myself` line of its CLUSTER NODES reply. */
 export interface OwnSlots {
-  readonly served: ReadonlySet<number>;
+  readonly served: SlotBitmap;
   /** The `host:port` of the target node for each slot in the MIGRATING state. */
   readonly migrating: ReadonlyMap<number, string>;
   readonly importing: ReadonlySet<number>;
@@ -140,11 +141,11 @@ export function readOwnSlots(text: string): OwnSlots {
   const addresses = new Map(lines.map(([id = "", place = ""]) => [id, place.replace(/[@,].*$/, "")]));
   const myself = lines.find(([, , flags]) => flags?.split(",").includes("myself")) ?? [];
   const own = myself.slice(8);
-  const served = new Set<number>();
+  const served = emptyBitmap();
   const migrating = new Map<number, string>();
   for (const word of own) {
     const [, first, last = first] = /^(\d+)(?:-(\d+))?$/.exec(word) ?? [];
-    for (let slot = Number(first); slot <= Number(last); slot++) served.add(slot);
+    addRanges(served, [{ start: Number(first), end: Math.min(Number(last), SLOT_COUNT - 1) }]);
     const [, moving, id = ""] = /^\[(\d+)->-(\w+)\]$/.exec(word) ?? [];
     const to = addresses.get(id);
     if (moving !== undefined && to !== undefined) migrating.set(Number(moving), to);
@@ -160,6 +161,6 @@ export function readOwnSlots(text: string): OwnSlots {
 
 /** True if the node had all its keys of the slot between two reads. A new epoch may mean that the slot left and returned. */
 export const hasKeptSlot = (before: OwnSlots, after: OwnSlots, slot: number): boolean =>
-  after.served.has(slot) &&
+  hasSlot(after.served, slot) &&
   after.migrating.get(slot) === before.migrating.get(slot) &&
   after.configEpoch === before.configEpoch;

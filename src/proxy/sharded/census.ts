@@ -1,6 +1,14 @@
 // Checks that a command for all keys of a cluster, such as KEYS or FLUSHALL, covers each key exactly once. The masters
 // answer at different times, so each reports its own slots before and after the command.
-import { SLOT_COUNT } from "../../../assembly/abi.ts";
+import {
+  bitmapsEqual,
+  countSlots,
+  emptyBitmap,
+  forEachSlotNotIn,
+  fullBitmap,
+  hasSlot,
+  unionOf,
+} from "../../base/slot-bitmap.ts";
 import { repeatedKey, ReplyError, SLOTS_KEEP_MOVING } from "../../resp/errors.ts";
 import { readReply } from "../../resp/reply-reader.ts";
 import { hasKeptSlot, type OwnSlots } from "../routing/slot-scan.ts";
@@ -41,20 +49,26 @@ async function reportOf(shard: ProxyShard): Promise<Report> {
 }
 
 function hasKeptAll(before: Report, after: Report): boolean {
-  for (const slot of before.served) if (!hasKeptSlot(before, after, slot)) return false;
-  return after.served.size === before.served.size && after.leavingCount === before.leavingCount;
+  if (!bitmapsEqual(before.served, after.served) || after.leavingCount !== before.leavingCount) return false;
+  const migrating = [...before.migrating.keys(), ...after.migrating.keys()];
+  return (
+    after.configEpoch === before.configEpoch &&
+    migrating.every((slot) => !hasSlot(before.served, slot) || hasKeptSlot(before, after, slot))
+  );
 }
 
 function hasOneOwnerPerSlot({ slots }: ShardSet, reports: readonly Report[]): boolean {
-  const ownerCounts = new Uint8Array(SLOT_COUNT);
-  for (const { served } of reports) for (const slot of served) ownerCounts[slot]!++;
-  return ownerCounts.every((count, slot) => count === 1 || (count === 0 && !slots!.masterOf(slot)));
+  const claims = reports.map(({ served }) => served);
+  const owned = claims.reduce(unionOf, emptyBitmap());
+  let isComplete = true;
+  forEachSlotNotIn(fullBitmap(), owned, (slot) => (isComplete = slots!.masterOf(slot) === undefined));
+  return isComplete && claims.reduce((sum, claim) => sum + countSlots(claim), 0) === countSlots(owned);
 }
 
 async function findRepeatedSlot(nodes: readonly NodeSlots[]): Promise<number | undefined> {
   for (const { shard, local } of nodes)
     for (const slot of local.importing) {
-      const owner = nodes.find((node) => node.local.served.has(slot))?.shard;
+      const owner = nodes.find((node) => hasSlot(node.local.served, slot))?.shard;
       if (owner === undefined || owner === shard) continue;
       const arrived = new Set(await fetchKeysInSlot(shard, slot));
       if (arrived.size > 0 && (await fetchKeysInSlot(owner, slot)).some((key) => arrived.has(key)))

@@ -3,6 +3,7 @@
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import { bytesOf } from "../../base/byte-text.ts";
 import { Glob } from "../../base/glob.ts";
+import { slotRanges } from "../../base/slot-bitmap.ts";
 import { addressText } from "../../client/address.ts";
 import { cursorAt, readOptions } from "../../commands/generic/scan.ts";
 import type { Args } from "../../engine/args.ts";
@@ -190,8 +191,9 @@ async function movedKeys(
   // The pool's user lists the keys, so a client with its own login must first prove that it may scan.
   if (profile.login !== undefined) await queryOn(shards[0]!.link(profile, 0), ["SCAN", 0, "COUNT", 1]);
   const masters = await Promise.all(shards.map((shard) => fetchMasterSlots(set, shard)));
-  const owners: (MasterSlots | undefined)[] = Array.from({ length: SLOT_COUNT });
-  for (const master of masters) for (const slot of master.local.served) owners[slot] = master;
+  const owners: (MasterSlots | undefined)[] = Array<undefined>(SLOT_COUNT).fill(undefined);
+  for (const master of masters)
+    for (const { start, end } of slotRanges(master.local.served)) owners.fill(master, start, end + 1);
   const isLost = (_: unknown, slot: number): boolean =>
     slot >= stop.slot && owners[slot] === undefined && slots.masterOf(slot) !== undefined;
   // An unclaimed slot may have moved to a master that is still unknown. The next SCAN call will know it.

@@ -3,6 +3,7 @@
 // such a message only from a node that serves the key.
 import { databaseOfChannel } from "../../../acl/databases.ts";
 import { bytesOf } from "../../../base/byte-text.ts";
+import { hasSlot } from "../../../base/slot-bitmap.ts";
 import { slotOf } from "../../../client/slots.ts";
 import { pinnedSlotOf } from "../../../engine/pinned-slots.ts";
 import { encodeRequest } from "../../../resp/encode.ts";
@@ -60,7 +61,7 @@ export class NotificationFilter {
         const slot = foreign && slotOfNotification(foreign, cluster);
         // Without a reply, a duplicate of a broadcast is better than a lost notification.
         if (slot === undefined || own === undefined || own.importing.has(slot)) deliver();
-        else if (own.served.has(slot)) {
+        else if (hasSlot(own.served, slot)) {
           cluster.refreshTopology();
           deliver();
         }

@@ -1,5 +1,6 @@
 // Tests the proxy's SCAN over a cluster while slots move between masters.
 import { expect, test } from "bun:test";
+import { bitmapOf } from "../../../../src/base/slot-bitmap.ts";
 import { SLOT_COUNT } from "../../../../assembly/abi.ts";
 import {
   cursorAfter,
@@ -122,7 +123,7 @@ test("readOwnSlots returns a node's slots and the target of each migrating slot"
     "",
   ];
   const { served, migrating } = readOwnSlots(text.join("\n"));
-  expect([...served]).toEqual([5, 7, 8, 9]);
+  expect(served).toEqual(bitmapOf([5, 7, 8, 9]));
   expect([...migrating]).toEqual([[8, "[::1]:7003"]]);
 });
 
