@@ -181,6 +181,21 @@ export interface Command {
    * one of the equal replies, and "joined" concatenates the arrays.
    */
   readonly onAllNodes?: "any" | "joined";
+  /** The command has no keys, and the HTTP API lets any one master of a cluster answer it. */
+  readonly anyMasterAnswers?: true;
+  /** The command has no keys, and the owner of a pinned database answers it for the proxy. `usesDatabase` implies this. */
+  readonly pinnedOwnerAnswers?: true;
+  /** The position of a blocking command's timeout. Default: the last argument. */
+  readonly timeoutAt?: number;
+  /** The command blocks until the earlier writes of its connection are safe. Its timeout is in milliseconds. */
+  readonly waitsForWrites?: true;
+  /**
+   * How the command gives an expiry time, which `import --follow` must find:
+   * - `absolute`: as its second argument, in Unix milliseconds.
+   * - `other`: as its second argument, but relative or in seconds.
+   * - `option`: after an option such as PXAT.
+   */
+  readonly expiry?: "absolute" | "other" | "option";
   /** Options that apply to all keys together. The proxy does not split a request that has one of them. */
   readonly atomicWith?: readonly string[];
   readonly history?: readonly (readonly [since: string, change: string])[];

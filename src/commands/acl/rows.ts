@@ -13,6 +13,7 @@ const subcommands: readonly Command[] = [
   {
     ...open,
     name: "cat",
+    anyMasterAnswers: true,
     arity: -2,
     complexity: "O(1), because the command table never changes.",
     syntax: "[categoryname]",
@@ -42,6 +43,7 @@ const subcommands: readonly Command[] = [
   {
     ...open,
     name: "genpass",
+    anyMasterAnswers: true,
     arity: -2,
     complexity: "O(1)",
     syntax: "[bits:integer]",
@@ -51,6 +53,7 @@ const subcommands: readonly Command[] = [
   {
     ...admin,
     name: "getuser",
+    anyMasterAnswers: true,
     arity: 3,
     complexity: "O(N) for a user with N passwords, command rules and patterns.",
     syntax: "username",
@@ -76,6 +79,7 @@ const subcommands: readonly Command[] = [
   {
     ...admin,
     name: "list",
+    anyMasterAnswers: true,
     arity: 2,
     complexity: PER_USER,
     summary: "Returns all users in the format of the ACL file.",
@@ -125,6 +129,7 @@ const subcommands: readonly Command[] = [
   {
     ...admin,
     name: "users",
+    anyMasterAnswers: true,
     arity: 2,
     complexity: PER_USER,
     summary: "Lists the names of all users.",
@@ -133,6 +138,7 @@ const subcommands: readonly Command[] = [
   {
     ...open,
     name: "whoami",
+    anyMasterAnswers: true,
     arity: 2,
     complexity: "O(1)",
     summary: "Returns the user of this connection.",

@@ -328,6 +328,7 @@ const readOnlySubcommands: readonly Command[] = [
   },
   {
     name: "info",
+    anyMasterAnswers: true,
     arity: 2,
     flags: readFlags,
     tips: nondeterministic,
@@ -338,6 +339,7 @@ const readOnlySubcommands: readonly Command[] = [
   },
   {
     name: "keyslot",
+    anyMasterAnswers: true,
     arity: 3,
     flags: readFlags,
     since: "3.0.0",
@@ -377,6 +379,7 @@ const readOnlySubcommands: readonly Command[] = [
   },
   {
     name: "nodes",
+    anyMasterAnswers: true,
     arity: 2,
     flags: readFlags,
     tips: nondeterministic,
@@ -398,6 +401,7 @@ const readOnlySubcommands: readonly Command[] = [
   },
   {
     name: "shards",
+    anyMasterAnswers: true,
     arity: 2,
     flags: readFlags,
     tips: nondeterministic,
@@ -432,6 +436,7 @@ const readOnlySubcommands: readonly Command[] = [
   },
   {
     name: "slots",
+    anyMasterAnswers: true,
     arity: 2,
     flags: readFlags,
     tips: nondeterministic,

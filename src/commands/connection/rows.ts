@@ -246,6 +246,7 @@ export const connectionFamily = family("connection", [
   clientRow,
   {
     name: "echo",
+    anyMasterAnswers: true,
     arity: 2,
     flags: ["loading", "stale", "fast"],
     since: "1.0.0",
@@ -269,6 +270,7 @@ export const connectionFamily = family("connection", [
   },
   {
     name: "ping",
+    anyMasterAnswers: true,
     sentinel: true,
     arity: -1,
     flags: ["fast"],

@@ -50,6 +50,7 @@ export const generic = family("generic", [
   },
   {
     name: "expire",
+    expiry: "other",
     arity: -3,
     flags: ["write", "fast"],
     keys: [keyAt(1, "RW", "update")],
@@ -64,6 +65,7 @@ export const generic = family("generic", [
   },
   {
     name: "expireat",
+    expiry: "other",
     arity: -3,
     flags: ["write", "fast"],
     keys: [keyAt(1, "RW", "update")],
@@ -193,6 +195,7 @@ export const generic = family("generic", [
   },
   {
     name: "pexpire",
+    expiry: "other",
     arity: -3,
     flags: ["write", "fast"],
     keys: [keyAt(1, "RW", "update")],
@@ -207,6 +210,7 @@ export const generic = family("generic", [
   },
   {
     name: "pexpireat",
+    expiry: "absolute",
     arity: -3,
     flags: ["write", "fast"],
     keys: [keyAt(1, "RW", "update")],
@@ -351,6 +355,7 @@ export const generic = family("generic", [
 export const databases = family("server", [
   {
     name: "swapdb",
+    pinnedOwnerAnswers: true,
     arity: 3,
     isQuick: false,
     flags: ["write", "fast"],

@@ -32,6 +32,7 @@ export const fieldExpiryRows: readonly Command[] = [
   {
     ...writesFields,
     name: "hexpire",
+    expiry: "other",
     replicaFeature: "fieldExpiry",
     summary: "Sets the time to live of hash fields in seconds.",
     syntax: `key seconds:integer ${CONDITION} ${FIELDS}`,
@@ -40,6 +41,7 @@ export const fieldExpiryRows: readonly Command[] = [
   {
     ...writesFields,
     name: "hexpireat",
+    expiry: "other",
     replicaFeature: "fieldExpiry",
     summary: "Sets the expiry of hash fields as a Unix time in seconds.",
     syntax: `key unix-time-seconds:unix-time ${CONDITION} ${FIELDS}`,
@@ -64,6 +66,7 @@ export const fieldExpiryRows: readonly Command[] = [
   {
     ...writesFields,
     name: "hgetex",
+    expiry: "option",
     replicaFeature: "fieldExpiry",
     arity: -5,
     keys: [
@@ -88,6 +91,7 @@ export const fieldExpiryRows: readonly Command[] = [
   {
     ...writesFields,
     name: "hpexpire",
+    expiry: "other",
     replicaFeature: "fieldExpiry",
     summary: "Sets the time to live of hash fields in milliseconds.",
     syntax: `key milliseconds:integer ${CONDITION} ${FIELDS}`,
@@ -96,6 +100,7 @@ export const fieldExpiryRows: readonly Command[] = [
   {
     ...writesFields,
     name: "hpexpireat",
+    expiry: "absolute",
     replicaFeature: "fieldExpiry",
     summary: "Sets the expiry of hash fields as a Unix time in milliseconds.",
     syntax: `key unix-time-milliseconds:unix-time ${CONDITION} ${FIELDS}`,
@@ -117,6 +122,7 @@ export const fieldExpiryRows: readonly Command[] = [
   {
     ...writesFields,
     name: "hsetex",
+    expiry: "option",
     replicaFeature: "hsetex",
     flags: ["write", "denyoom", "fast"],
     since: "8.0.0",

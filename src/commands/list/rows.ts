@@ -250,6 +250,7 @@ export const blockingLists = family("list", [
   },
   {
     name: "blmovem",
+    timeoutAt: 5,
     arity: -6,
     flags: ["write", "denyoom", "blocking"],
     keys: [keyAt(1, "RW", "access", "delete"), keyAt(2, "RW", "insert")],
@@ -261,6 +262,7 @@ export const blockingLists = family("list", [
   },
   {
     name: "blmpop",
+    timeoutAt: 1,
     arity: -5,
     flags: ["write", "blocking"],
     keys: [keysCounted(2, "RW", "access", "delete")],

@@ -88,6 +88,7 @@ export const replicationFamily = family("server", [
 export const waitFamily = family("generic", [
   {
     name: "wait",
+    waitsForWrites: true,
     inRedis8: "scriptable",
     arity: 3,
     flags: ["noscript"],
@@ -101,6 +102,7 @@ export const waitFamily = family("generic", [
   },
   {
     name: "waitaof",
+    waitsForWrites: true,
     inRedis8: "scriptable",
     arity: 4,
     flags: ["noscript"],
@@ -115,6 +117,7 @@ export const waitFamily = family("generic", [
   },
   {
     name: "waitbucket",
+    waitsForWrites: true,
     arity: 2,
     flags: ["noscript", "no_multi"],
     since: "7.0.0",

@@ -65,6 +65,8 @@ export const functionFamily = family("scripting", [
       },
       {
         name: "dump",
+        pinnedOwnerAnswers: true,
+        anyMasterAnswers: true,
         arity: 2,
         flags: ["noscript"],
         since: "7.0.0",
@@ -104,6 +106,8 @@ export const functionFamily = family("scripting", [
       },
       {
         name: "list",
+        pinnedOwnerAnswers: true,
+        anyMasterAnswers: true,
         arity: -2,
         flags: ["noscript"],
         since: "7.0.0",
@@ -138,6 +142,7 @@ export const functionFamily = family("scripting", [
       },
       {
         name: "stats",
+        anyMasterAnswers: true,
         arity: 2,
         flags: ["noscript", "allow_busy"],
         since: "7.0.0",

@@ -95,6 +95,7 @@ export const scriptFamily = family("scripting", [
       },
       {
         name: "exists",
+        pinnedOwnerAnswers: true,
         arity: -3,
         flags: ["noscript"],
         since: "2.6.0",
@@ -150,6 +151,7 @@ export const scriptFamily = family("scripting", [
       },
       {
         name: "show",
+        pinnedOwnerAnswers: true,
         arity: 3,
         flags: ["noscript", "stale"],
         since: "8.0.0",

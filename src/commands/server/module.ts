@@ -29,6 +29,7 @@ export const moduleRow: Command = {
     },
     {
       name: "list",
+      anyMasterAnswers: true,
       arity: 2,
       flags: ["admin", "noscript"],
       since: "4.0.0",

@@ -44,6 +44,7 @@ export const serverFamily = family("server", [
     subcommands: [
       {
         name: "get",
+        anyMasterAnswers: true,
         arity: -3,
         flags: ["admin", "noscript", "loading", "stale"],
         since: "2.0.0",
@@ -155,6 +156,7 @@ export const serverFamily = family("server", [
   },
   {
     name: "info",
+    anyMasterAnswers: true,
     sentinel: true,
     arity: -1,
     flags: ["loading", "stale"],
@@ -169,6 +171,7 @@ export const serverFamily = family("server", [
   },
   {
     name: "lastsave",
+    pinnedOwnerAnswers: true,
     arity: 1,
     flags: ["loading", "stale", "fast"],
     since: "1.0.0",
@@ -263,6 +266,8 @@ export const serverFamily = family("server", [
   },
   {
     name: "lolwut",
+    pinnedOwnerAnswers: true,
+    anyMasterAnswers: true,
     arity: -1,
     isQuick: false,
     flags: ["readonly", "fast"],
@@ -281,6 +286,7 @@ export const serverFamily = family("server", [
     subcommands: [
       {
         name: "doctor",
+        pinnedOwnerAnswers: true,
         arity: 2,
         flags: [],
         since: "4.0.0",
@@ -300,6 +306,7 @@ export const serverFamily = family("server", [
       },
       {
         name: "malloc-stats",
+        pinnedOwnerAnswers: true,
         arity: 2,
         flags: [],
         since: "4.0.0",
@@ -320,6 +327,7 @@ export const serverFamily = family("server", [
       },
       {
         name: "stats",
+        pinnedOwnerAnswers: true,
         arity: 2,
         flags: [],
         since: "4.0.0",

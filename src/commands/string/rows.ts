@@ -110,6 +110,7 @@ export const strings = family("string", [
   },
   {
     name: "getex",
+    expiry: "option",
     arity: -2,
     flags: ["write", "fast"],
     keys: [
@@ -187,6 +188,7 @@ export const strings = family("string", [
   },
   {
     name: "increx",
+    expiry: "option",
     arity: -2,
     flags: ["write", "denyoom", "fast"],
     keys: [keyAt(1, "RW", "access", "update")],
@@ -233,6 +235,7 @@ export const strings = family("string", [
   },
   {
     name: "msetex",
+    expiry: "option",
     arity: -4,
     flags: ["write", "denyoom"],
     keys: [{ flags: ["OW", "update"], begin: { index: 1 }, find: { keynum: [0, 1, 2] } }],
@@ -258,6 +261,7 @@ export const strings = family("string", [
   },
   {
     name: "psetex",
+    expiry: "other",
     arity: 4,
     flags: ["write", "denyoom"],
     keys: [keyAt(1, "OW", "update")],
@@ -271,6 +275,7 @@ export const strings = family("string", [
   },
   {
     name: "set",
+    expiry: "option",
     arity: -3,
     flags: ["write", "denyoom"],
     keys: [
@@ -302,6 +307,7 @@ export const strings = family("string", [
   },
   {
     name: "setex",
+    expiry: "other",
     arity: 4,
     flags: ["write", "denyoom"],
     keys: [keyAt(1, "OW", "update")],

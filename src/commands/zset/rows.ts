@@ -428,6 +428,7 @@ const FRACTION = ["6.0.0", "`timeout` can have a fractional part."] as const;
 export const blockingSortedSets = family("sorted-set", [
   {
     name: "bzmpop",
+    timeoutAt: 1,
     arity: -5,
     flags: ["write", "blocking"],
     keys: [keysCounted(2, "RW", "access", "delete")],

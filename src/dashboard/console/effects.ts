@@ -51,8 +51,7 @@ export function effectOf({ row, words, keys }: CommandLine): Effect {
   const args = words.slice(row.container === undefined ? 1 : 2).map(lowerAscii);
   // A container without a subcommand only replies with an error.
   if (INSPECTIONS.has(fullName) || command.name === "help" || command.run === undefined) return "read";
-  // WAIT and WAITAOF concern the earlier writes of their connection.
-  if (usesConnectionState(row) || fullName.startsWith("wait")) return "connection";
+  if (usesConnectionState(row) || command.waitsForWrites) return "connection";
   if (fullName === "config|get" && args.every(isPublicDirective)) return "read";
   if (fullName === "acl|log" && args.includes("reset")) return "destructive";
   if (SECRETS.has(fullName)) return "secret";

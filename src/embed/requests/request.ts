@@ -64,8 +64,8 @@ export class Request {
 
   #mayWaitForCall({ running }: EmbeddedNode): boolean {
     if (this.row === undefined) return false;
-    const { command, fullName } = this.row;
-    if (command.flags.includes("blocking") || fullName.startsWith("wait")) return true;
+    const { command } = this.row;
+    if (command.flags.includes("blocking") || command.waitsForWrites) return true;
     const { pauses } = running.layers.writes;
     return ABORTABLE_PAUSES.some((purpose) => pauses.has(purpose));
   }

@@ -18,7 +18,7 @@ const STATEFUL = "it depends on the state of a connection, which requests do not
  */
 const REFUSALS: ReadonlyMap<string, string> = new Map(
   Object.entries({
-    [STATEFUL]: "client debug wait waitaof waitbucket",
+    [STATEFUL]: "client debug",
     "use the token from ACL RESTTOKEN": "auth",
     "send the transaction to /multi-exec": "discard exec multi",
     "use /subscribe/CHANNEL or /psubscribe/PATTERN":
@@ -35,10 +35,6 @@ const HARMLESS: ReadonlySet<string> = new Set(["echo", "ping", "script|exists", 
 
 /** On Redis, a read-only script may still call administrative commands, such as CLUSTER DELSLOTS. */
 const RUNS_CLIENT_CODE = "eval_ro";
-
-/** In a cluster, one master answers these commands. */
-const ANY_MASTER =
-  /^(echo|ping|info|lolwut|acl\|(whoami|cat|genpass|getuser|list|users)|config\|get|module\|list|function\|(list|dump|stats)|cluster\|(info|keyslot|nodes|shards|slots))$/;
 
 /** Returns undefined for an unknown command or subcommand. */
 export function rowOf(table: CommandTable, [name = "", subcommand]: Words): Row | undefined {
@@ -58,7 +54,8 @@ export const readOnlyError = (name: string): ReplyError =>
 export function refusalOf(table: CommandTable, row: Row, isReadOnly: boolean): ReplyError | undefined {
   const { id, fullName, container, command } = row;
   const reason =
-    REFUSALS.get((container ?? row).fullName) ?? (usesConnectionState(row) ? STATEFUL : undefined);
+    REFUSALS.get((container ?? row).fullName) ??
+    (usesConnectionState(row) || command.waitsForWrites ? STATEFUL : undefined);
   if (reason !== undefined && fullName !== SET_INFO)
     return new ReplyError(`ERR the HTTP API does not support '${fullName}': ${reason}`);
   if (!isReadOnly || HARMLESS.has(fullName)) return undefined;
@@ -87,9 +84,9 @@ export function forOneServer(commands: ProxyCommands): ProxyCommands {
 
 export function forCluster(commands: ProxyCommands): ProxyCommands {
   const { table, routes, handlers } = commands;
-  const handlerOf = ({ id, fullName }: Row): ShardedHandler | undefined => {
+  const handlerOf = ({ id, fullName, command }: Row): ShardedHandler | undefined => {
     const handler = handlers[id];
-    if (ANY_MASTER.test(fullName)) return forwardToFirstShard;
+    if (command.anyMasterAnswers) return forwardToFirstShard;
     if (!fullName.startsWith("acl|") && (handler !== undefined || routes.of[id]!.type !== "refused"))
       return handler;
     const error = new ReplyError(
@@ -98,7 +95,7 @@ export function forCluster(commands: ProxyCommands): ProxyCommands {
     return ({ client }) => client.reject(error);
   };
   const pinnedRoutes = commands.pinnedRoutes.map((route, id) =>
-    ANY_MASTER.test(table.rows[id]!.fullName) ? ANSWERED_BY_OWNER : route,
+    table.rows[id]!.command.anyMasterAnswers ? ANSWERED_BY_OWNER : route,
   );
   return { ...commands, handlers: table.rows.map(handlerOf), pinnedRoutes };
 }

@@ -28,21 +28,20 @@ const CLIENT_ID = encodeRequest(["CLIENT", "ID"]);
 const BLOCKED_MS = 500;
 const UNBLOCK_RETRY_MS = 10;
 const NOT_PINNED = new ReplyError("ERR the proxy can unblock only the clients of pinned databases");
-/** The position of each timeout that is not the last argument. */
-const TIMEOUT_POSITIONS: Readonly<Record<string, number>> = { blmpop: 1, bzmpop: 1, blmovem: 5 };
-/** These commands have no keys, and their timeout is in milliseconds. */
-const WAITS = new Set(["wait", "waitaof"]);
 const STREAM_READS = new Set(["xread", "xreadgroup"]);
 
 /** The position and unit of the timeout, and for a stream command the position of the first key. */
-function layoutOf({ fullName }: Row, args: Args): { at: number; unitMs: number; streamsAt?: number } {
+function layoutOf(
+  { command, fullName }: Row,
+  args: Args,
+): { at: number; unitMs: number; streamsAt?: number } {
   if (fullName === "ts.read") {
     const optionAt = [3, 5].find((index) => args.is(index, "BLOCK") && index + 1 < args.count);
     return { at: optionAt === undefined ? 0 : optionAt + 1, unitMs: 1 };
   }
   if (!STREAM_READS.has(fullName)) {
-    const at = TIMEOUT_POSITIONS[fullName] ?? args.count - 1;
-    return { at, unitMs: WAITS.has(fullName) ? 1 : 1000 };
+    const at = command.timeoutAt ?? args.count - 1;
+    return { at, unitMs: command.waitsForWrites ? 1 : 1000 };
   }
   let [at, i] = [0, 1];
   for (; i < args.count && !args.is(i, "STREAMS"); i++) {
@@ -155,7 +154,7 @@ export function block(
     new ReplyCollector((reply) => void verify(reply).then((bytes) => deliverReply(pendingReply, bytes)));
   const request = new BlockingRequest(session, receiver ?? pendingReply, access, row);
   // WAIT has no key, so a node that has lost the database would not redirect it. The probe detects that case.
-  if (WAITS.has(row.fullName)) session.queue.submitOwn(encodeRequest(OWNER_PROBE));
+  if (row.command.waitsForWrites) session.queue.submitOwn(encodeRequest(OWNER_PROBE));
   session.submit(request);
 }
 

@@ -210,10 +210,6 @@ const ROUTES: ReadonlyMap<string, PinnedRoute> = new Map<string, PinnedRoute>([
   ["client|getredir", local(TRACKING_WRITERS.get("client|getredir")!)],
 ]);
 
-/** The commands without keys that the owner answers. All others administer a node or concern all shards. */
-const KEYLESS_ON_OWNER =
-  /^(dbsize|keys|randomkey|flushdb|swapdb|lastsave|lolwut|memory\|(doctor|malloc-stats|stats)|script\|(exists|show)|function\|(dump|list))$/;
-
 /** @param route the command's route on database 0 */
 export function pinnedRouteOf(row: Row, route: Route): PinnedRoute {
   const { fullName, group, command } = row;
@@ -223,7 +219,8 @@ export function pinnedRouteOf(row: Row, route: Route): PinnedRoute {
   if (route.type === "anyNode") return searchRouteOf(row);
   const { flags, runs } = command;
   const hasKeys = route.type === "whole" || route.type === "split";
-  if (!hasKeys && !KEYLESS_ON_OWNER.test(fullName))
+  // The other commands without keys administer a node or concern all shards.
+  if (!hasKeys && !command.usesDatabase && !command.pinnedOwnerAnswers)
     return route.type === "everywhere" && group === "scripting" ? changingFunctions(route.merge) : AS_SHARDED;
   const isRead = hasKeys ? flags.includes("readonly") : !flags.includes("write");
   const access = isRead ? "read" : runs === undefined ? "write" : "script";

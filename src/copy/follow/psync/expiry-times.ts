@@ -1,5 +1,4 @@
 // Finds the expiry times in a replicated command, and in the keys that a sink receives.
-import { commandTable } from "../../../commands/families.ts";
 import type { Row } from "../../../commands/table.ts";
 import type { Args } from "../../../engine/args.ts";
 import type { KeySink, PieceSink, SourceKey } from "../../model.ts";
@@ -7,30 +6,14 @@ import { CommandCursor } from "../../resp-cursor.ts";
 import { overrideSink } from "../../sinks.ts";
 import type { ExpiryFilter } from "./expiry-filter.ts";
 
-/**
- * How a command gives an expiry time:
- * - `absolute`: as its second argument, in Unix milliseconds.
- * - `other`: as its second argument, but relative or in seconds.
- * - `option`: after an option such as PXAT.
- */
-type Form = "absolute" | "other" | "option" | undefined;
-
-const WITH_EXPIRY_OPTIONS = new Set(["getex", "hgetex", "hsetex", "increx", "msetex", "set"]);
-
-const FORMS: readonly Form[] = commandTable.rows.map(({ fullName }) => {
-  if (/^h?pexpireat$/.test(fullName)) return "absolute";
-  if (/^(h?p?expire(at)?|p?setex)$/.test(fullName)) return "other";
-  return WITH_EXPIRY_OPTIONS.has(fullName) ? "option" : undefined;
-});
-
 const NONE: readonly number[] = [];
 
 /**
  * Returns the times in Unix milliseconds. Returns undefined for a form that current masters do not propagate, such
  * as a relative time. A value that looks like an option causes a needless recopy at worst.
  */
-export function expiriesOf({ id }: Row, args: Args): readonly number[] | undefined {
-  const form = FORMS[id];
+export function expiriesOf({ command }: Row, args: Args): readonly number[] | undefined {
+  const form = command.expiry;
   if (form === undefined) return NONE;
   if (form !== "option") return form === "absolute" ? [Number(args.latin1(2))] : undefined;
   const times: number[] = [];
