@@ -1,5 +1,6 @@
 // A replica announces its own address, so any client that may replicate could collect the passwords of sentinels and
 // tools. They therefore ask the master whether its replicas have their password already.
+import { levelInInfo, PREVIOUS_LEVEL } from "../base/protocol-level.ts";
 import { type Info, infoFields, numberIn } from "../resp/info-fields.ts";
 import type { ReplyValue } from "../resp/reply-reader.ts";
 import { DEFAULT_USER } from "./users.ts";
@@ -8,8 +9,6 @@ import { DEFAULT_USER } from "./users.ts";
 export const MARKING_FIELD = "verifies_replicas";
 
 const LIST_REPLICAS = ["CLIENT", "LIST", "TYPE", "replica"];
-/** In these releases, a replica can send RESET, and is then listed as the default user without a login. */
-const RESETTING_RELEASES = /^0\.[0-5]\./;
 
 /** The field must precede the replicas, because on Redis a replica's address can contain further lines. */
 export const marksReplicas = (info: Info): boolean =>
@@ -20,7 +19,8 @@ export const marksReplicas = (info: Info): boolean =>
  * @param server the master's INFO server
  */
 export function checkRequests(user: string, server: Info): readonly (readonly string[])[] {
-  const mayReset = user === DEFAULT_USER && RESETTING_RELEASES.test(server.get("slotmesh_version") ?? "");
+  // At protocol level 1, a replica can send RESET, and is then listed as the default user without a login.
+  const mayReset = user === DEFAULT_USER && levelInInfo(server) === PREVIOUS_LEVEL;
   return [LIST_REPLICAS, ["INFO", "replication"], LIST_REPLICAS, ...(mayReset ? [["ACL", "USERS"]] : [])];
 }
 

@@ -30,8 +30,7 @@ export async function missingTypes(
   const isUnknown = (error: unknown): boolean => {
     const reply = errorReplyOf(error);
     if (reply === undefined || /^(NOAUTH|DENIED) /.test(reply)) throw error;
-    // An earlier release of slotmesh refuses the commands of RediSearch that it lacks by name.
-    return reply.startsWith("ERR unknown command") || reply.endsWith(" is not supported by slotmesh");
+    return reply.startsWith("ERR unknown command");
   };
   const isMissing = await Promise.all(
     types.map(({ probe }) => server.ask(probe).then(() => false, isUnknown)),
@@ -51,6 +50,6 @@ export async function requireTypesOf(master: LiveNode, replica: LiveNode): Promi
   if (missing.length > 0)
     throw new OperatorError(
       `${replica.address} cannot store the ${typesText(missing)} of ${master.address}, so a failover would lose them. ` +
-        `Promote another replica, or replace this one with a current slotmesh or a server with ${modulesText(missing)}.`,
+        `Promote another replica, or replace this one with slotmesh or a server with ${modulesText(missing)}.`,
     );
 }

@@ -18,7 +18,7 @@ import type { StepContext } from "./step-context.ts";
 export const FORWARD_ALL_MS = 30_000;
 /** An older handover starts again, so that enough of FORWARD_ALL_MS remains after the transfer. */
 const RENEW_MS = 10_000;
-/** The transfer proceeds without the missing markers after this time. Earlier releases send none. */
+/** The transfer proceeds without the missing markers after this time. */
 const MAX_WAIT_MS = 1000;
 
 const markerWaitMs = ({ options }: ClusterState): number =>
@@ -92,7 +92,7 @@ function requestMarkers(step: StepContext, handover: Handover, databases: readon
     } else {
       const isAwaited = awaitedHere.has(peer.id) || awaitedAtSource.has(peer.id);
       if (!isAwaited || nowMs - lastMs < markerWaitMs(state) / 5) continue;
-      ping(step, peer); // the reply distinguishes an earlier release from a frozen node
+      ping(step, peer); // the reply distinguishes another kind of server from a frozen node
     }
     askedAtMs.set(peer.id, nowMs);
     // This marker precedes the request on its link, so the source's own marker confirms it.

@@ -24,7 +24,7 @@
 // - `taker-<id> <count>`: a node that took slots while this shard's master was being replaced (see
 //   failover/successor.ts). `successor-<id> 1` marks the taker that was a replica in this shard, and
 //   `rejoining 1` means that this node has yet to choose its new master. The id is part of the name because
-//   earlier releases skip an unknown variable only if its value is a number.
+//   a reader skips an unknown variable only if its value is a number.
 // - `shard-<id> 1`: the ID of this node's shard, unless it is the default. Redis 7.0 would take a `shard-id` field
 //   for part of the hostname.
 // - `conflictPort`: the port at which a cluster expects another node than this solo node (see address-check.ts).

@@ -22,11 +22,11 @@ export async function withClocks(deployment: Deployment): Promise<Deployment> {
   const read = async (shard: CopiedShard): Promise<CopiedShard> => {
     const link = createReadingLink(shard.target);
     try {
-      const clock = (await measure(link, timeInInfo)) ?? (await measure(link, timeReply));
-      // Up to release 0.2.0, slotmesh reports a time that misses the steps of the system's clock.
-      const isDoubtful =
-        clock === undefined || (shard.product === "slotmesh" && Math.abs(clock.ms) >= CLOCK_STEP_MS);
-      return { ...shard, clock: (isDoubtful ? await measure(link, timeOfExpiringKey) : undefined) ?? clock };
+      const clock =
+        (await measure(link, timeInInfo)) ??
+        (await measure(link, timeReply)) ??
+        (await measure(link, timeOfExpiringKey));
+      return { ...shard, clock };
     } finally {
       link.close();
     }

@@ -92,7 +92,7 @@ export function ownershipOf(shard: CopiedShard): (database: number, key: Uint8Ar
 
 export const proxyRemedyOf = ({ shards }: Deployment): string | undefined => shards[0]?.proxyRemedy;
 
-/** Such as `127.0.0.1:8001 (slotmesh 0.2.0, 3 masters)`. */
+/** Such as `127.0.0.1:8001 (Redis 8.8.0, 3 masters)`. */
 export function deploymentText({ entry, isCluster, shards }: Deployment): string {
   const products = shards.flatMap(({ product, version }) => (product ? `${product} ${version}` : []));
   const kind = shards[0]?.proxyRemedy === undefined ? "single server" : "proxy";

@@ -10,8 +10,9 @@ import type { CopiedShard } from "./deployment.ts";
 import type { Product } from "../resp/info-fields.ts";
 
 /** Releases with their RDB versions, newest first. Valkey's own version adds only field expiries. */
-const RELEASES: Readonly<Record<Product, readonly (readonly [release: string, rdbVersion: number])[]>> = {
-  slotmesh: [["0.2.0", RDB_VERSION_NEWEST]],
+const RELEASES: Readonly<
+  Record<Exclude<Product, "slotmesh">, readonly (readonly [release: string, rdbVersion: number])[]>
+> = {
   Redis: [
     ["8.8", RDB_VERSION_NEWEST],
     ["8.6", RDB_VERSION_PRODUCERS],
@@ -26,6 +27,7 @@ const isAtLeast = (version: string, release: string): boolean =>
 
 /** Returns a version in Redis's numbering. Assumes Redis 7.0 for an unknown server. */
 export function rdbVersionOf({ product, version }: Pick<CopiedShard, "product" | "version">): number {
+  if (product === "slotmesh") return RDB_VERSION_NEWEST;
   if (product === undefined || version === undefined) return RDB_VERSION;
   return RELEASES[product].find(([release]) => isAtLeast(version, release))?.[1] ?? RDB_VERSION;
 }

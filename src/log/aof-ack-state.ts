@@ -16,7 +16,7 @@ export interface AckState {
   readonly exports?: { readonly controlRecords: readonly string[] };
 }
 
-/** Redis and earlier releases reject an annotation of more than 1024 bytes. */
+/** Redis rejects an annotation of more than 1024 bytes. */
 export const MAX_ACK_TEXT_BYTES = 1000;
 
 /** @param previous the last state in the same file, whose lines are not repeated */

@@ -87,7 +87,7 @@ const TIMEOUT_MS = 10_000;
 /** Timeout for the masters' votes. It expires shortly before the source would time out. */
 const VOTE_TIMEOUT_MS = 8000;
 
-/** The keepalive while the target waits for its indexes. A source of an earlier release ignores its text. */
+/** The keepalive while the target waits for its indexes. */
 export const INDEXING = "+INDEXING";
 export const FLUSHED = "ERR the target was flushed during the migration";
 

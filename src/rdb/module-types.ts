@@ -13,12 +13,7 @@ export interface ModuleType {
   readonly probe: string;
   /** The start of the lowercase names of the type's commands, among the commands of modules. */
   readonly commandPrefix: string;
-  /** The `REPLCONF capa` argument with which a slotmesh replica announces the type. */
-  readonly capability: string;
 }
-
-const JSON_AND_BLOOM = "slotmesh-json-bloom";
-const SERIES_AND_SKETCHES = "slotmesh-series-sketches";
 
 export const JSON_TYPE: ModuleType = {
   name: "ReJSON-RL",
@@ -26,7 +21,6 @@ export const JSON_TYPE: ModuleType = {
   module: "RedisJSON",
   probe: "JSON.GET",
   commandPrefix: "json.",
-  capability: JSON_AND_BLOOM,
 };
 
 export const BLOOM_TYPE: ModuleType = {
@@ -36,7 +30,6 @@ export const BLOOM_TYPE: ModuleType = {
   // valkey-bloom has most BF commands, but not this one, and its values have another type.
   probe: "BF.SCANDUMP",
   commandPrefix: "bf.",
-  capability: JSON_AND_BLOOM,
 };
 
 export const SERIES_TYPE: ModuleType = {
@@ -46,7 +39,6 @@ export const SERIES_TYPE: ModuleType = {
   module: "RedisTimeSeries",
   probe: "TS.INFO",
   commandPrefix: "ts.",
-  capability: SERIES_AND_SKETCHES,
 };
 
 export const CUCKOO_TYPE: ModuleType = {
@@ -55,7 +47,6 @@ export const CUCKOO_TYPE: ModuleType = {
   module: "RedisBloom",
   probe: "CF.SCANDUMP",
   commandPrefix: "cf.",
-  capability: SERIES_AND_SKETCHES,
 };
 
 export const COUNT_MIN_TYPE: ModuleType = {
@@ -65,7 +56,6 @@ export const COUNT_MIN_TYPE: ModuleType = {
   module: "RedisBloom",
   probe: "CMS.INFO",
   commandPrefix: "cms.",
-  capability: SERIES_AND_SKETCHES,
 };
 
 export const TOP_K_TYPE: ModuleType = {
@@ -75,7 +65,6 @@ export const TOP_K_TYPE: ModuleType = {
   module: "RedisBloom",
   probe: "TOPK.INFO",
   commandPrefix: "topk.",
-  capability: SERIES_AND_SKETCHES,
 };
 
 export const T_DIGEST_TYPE: ModuleType = {
@@ -84,7 +73,6 @@ export const T_DIGEST_TYPE: ModuleType = {
   module: "RedisBloom",
   probe: "TDIGEST.INFO",
   commandPrefix: "tdigest.",
-  capability: SERIES_AND_SKETCHES,
 };
 
 export const VECTOR_SET_TYPE: ModuleType = {
@@ -93,7 +81,6 @@ export const VECTOR_SET_TYPE: ModuleType = {
   module: "vectorset",
   probe: "VDIM",
   commandPrefix: "v",
-  capability: "slotmesh-vector-sets",
 };
 
 export const SUGGESTIONS_TYPE: ModuleType = {
@@ -103,7 +90,6 @@ export const SUGGESTIONS_TYPE: ModuleType = {
   module: "RediSearch",
   probe: "FT.SUGLEN",
   commandPrefix: "ft.sug",
-  capability: "slotmesh-suggestions",
 };
 
 export const MODULE_TYPES: readonly ModuleType[] = [

@@ -1,25 +1,28 @@
-// How a replica announces the RDB versions and the types that it reads.
-import { MODULE_TYPES } from "../rdb/module-types.ts";
+// How a replica announces what it can store.
+import { LEVEL_1_CAPABILITY, LEVEL_CAPABILITY } from "./peer-level.ts";
 
-/** Sent as `REPLCONF capa` by a slotmesh replica that reads Redis's RDB versions up to 14. */
-export const RDB_CAPABILITY = "slotmesh-rdb-14";
-
-/** Sent likewise by a replica with `cluster-pinned-databases`, followed by its highest database. */
+/** Sent as `REPLCONF capa` by a replica with `cluster-pinned-databases`, followed by its highest database. */
 export const PINNED_CAPABILITY = "slotmesh-pinned-";
 
-/** Sent with PINNED_CAPABILITY by a replica that stores the search indexes of pinned databases. */
+/** A master of protocol level 1 refuses replicas or writes unless the replica sends these words. */
+const PREVIOUS_CAPABILITIES = [
+  LEVEL_1_CAPABILITY,
+  "slotmesh-rdb-14",
+  "slotmesh-json-bloom",
+  "slotmesh-series-sketches",
+  "slotmesh-vector-sets",
+  "slotmesh-suggestions",
+];
+
+/** Such a master also expects this word together with PINNED_CAPABILITY. */
 export const DATABASE_INDEXES_CAPABILITY = "slotmesh-db-indexes";
 
-/** Sent by a replica that reads the options which search indexes have since release 0.5.0, such as aliases. */
-export const INDEX_OPTIONS_CAPABILITY = "slotmesh-aliases";
-
-/** The arguments of REPLCONF that every replication client of this release sends. */
+/** The arguments of REPLCONF that every replication client sends. */
 export const CAPABILITY_ARGUMENTS: readonly string[] = [
   "eof",
   "psync2",
-  INDEX_OPTIONS_CAPABILITY,
-  RDB_CAPABILITY,
-  ...new Set(MODULE_TYPES.map(({ capability }) => capability)),
+  LEVEL_CAPABILITY,
+  ...PREVIOUS_CAPABILITIES,
 ].flatMap((name) => ["capa", name]);
 
 /** Fields of INFO replication: the module types that the data has, and the replicas that may lack them. */

@@ -2,14 +2,16 @@
 // the handshake, receives the RDB, sends acknowledgements and decides when to reconnect. The server owns the
 // socket, the data and the clock.
 //
-//   idle -> waiting -> connecting -> ping -> replconf -> psync -> (transfer -> loading) -> online
-//             ^------------------------------ any error -------------------------------------'
+//   idle -> waiting -> connecting -> ping -> replconf -> (probe) -> psync -> (transfer -> loading) -> online
+//             ^------------------------------------ any error ------------------------------------------'
 import { byteText, toUnicode } from "../base/byte-text.ts";
 import { invariant, stepChecks } from "../base/invariant.ts";
+import { TOO_OLD } from "../base/protocol-level.ts";
 import { encodeRequest, type Part } from "../resp/encode.ts";
 import { PSYNC_FAILOVER_TO_MASTER } from "../resp/errors.ts";
 import { EPOCHS_CAPABILITY, MASTER_CAPABILITY, MEMBER_CAPABILITY } from "./in-sync-replicas.ts";
 import { LinkSilence } from "./link-silence.ts";
+import { hasLevel, isMasterTooOld, PROBED_OPTIONS } from "./peer-level.ts";
 import { PayloadReader } from "./payload.ts";
 import { parsePsyncReply } from "./psync.ts";
 import {
@@ -30,7 +32,9 @@ type Phase =
    * online on the current link.
    */
   | { readonly name: "loading"; readonly switchesMaster?: true }
-  | { readonly name: "replconf"; readonly pendingReplies: string[] }
+  | { readonly name: "replconf"; readonly pendingReplies: string[]; hasLevel: boolean }
+  /** The master has announced no protocol level, and may be too old. */
+  | { readonly name: "probe"; readonly replies: string[] }
   | {
       readonly name: "transfer";
       readonly replId: string | undefined;
@@ -326,7 +330,8 @@ export class ReplicaMachine {
     if (line === "") return;
     const phase = this.#phase;
     if (phase.name === "ping") this.#onPingReply(line);
-    else if (phase.name === "replconf") this.#onHandshakeReply(phase.pendingReplies, line);
+    else if (phase.name === "replconf") this.#onHandshakeReply(phase, line);
+    else if (phase.name === "probe") this.#onProbeReply(phase.replies, line);
     else if (phase.name === "psync") this.#onPsyncReply(line);
   }
 
@@ -355,11 +360,12 @@ export class ReplicaMachine {
     if (this.context.needsProof === true) ask(CHALLENGE_REQUEST, "REPLCONF", "challenge", 1);
     // Without this, Valkey refuses a full sync of data with expiring hash fields. Redis rejects the option.
     ask(VERSION_REQUEST, "REPLCONF", "version", `${VALKEY_FORMAT_RELEASE}.0.0`);
-    this.#phase = { name: "replconf", pendingReplies };
+    this.#phase = { name: "replconf", pendingReplies, hasLevel: false };
   }
 
-  #onHandshakeReply(pendingReplies: string[], line: string): void {
-    const asked = pendingReplies.shift();
+  #onHandshakeReply(phase: Phase & { name: "replconf" }, line: string): void {
+    const asked = phase.pendingReplies.shift();
+    phase.hasLevel ||= hasLevel(line);
     if (asked === CHALLENGE_REQUEST) {
       // Other servers reject the request.
       if (line.startsWith("+")) this.#effects.push({ type: "challenge", text: line.slice(1) });
@@ -368,7 +374,20 @@ export class ReplicaMachine {
         return this.#fail(`Unable to AUTH to MASTER (check masteruser and masterauth): ${line}`, "warning");
       this.#log("notice", `(Non critical) Master does not understand ${asked}: ${line}`);
     }
-    if (pendingReplies.length > 0) return;
+    if (phase.pendingReplies.length > 0) return;
+    // This is the reply to VERSION_REQUEST, which only Valkey and slotmesh accept.
+    if (phase.hasLevel || line.startsWith("-")) return this.#requestSync();
+    this.#phase = { name: "probe", replies: [] };
+    for (const option of PROBED_OPTIONS) this.#send("REPLCONF", option, "-", "-", "-");
+  }
+
+  #onProbeReply(replies: string[], line: string): void {
+    if (replies.push(line) < PROBED_OPTIONS.length) return;
+    if (isMasterTooOld(replies)) this.#fail(`the master ${TOO_OLD}`, "warning");
+    else this.#requestSync();
+  }
+
+  #requestSync(): void {
     this.#phase = { name: "psync" };
     const { replId, offset, isFailingOver } = this.context;
     const asksFor = replId === undefined ? ["?", -1] : [replId, offset + 1];

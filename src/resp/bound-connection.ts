@@ -1,8 +1,9 @@
 // The words with which the proxy binds a connection to a pinned database, and takes the connection's state to the
 // database's next owner. docs/contributors/proxy.md describes the protocol.
+import { TOO_OLD } from "../base/protocol-level.ts";
 import { ReplyError } from "./errors.ts";
 
-/** Attributes of CLIENT SETINFO. Earlier releases reject them. */
+/** Attributes of CLIENT SETINFO. */
 export const BIND_ATTRIBUTE = "SLOTMESH-BIND";
 export const RESUME_ATTRIBUTE = "SLOTMESH-RESUME";
 export const TERMS_ATTRIBUTE = "SLOTMESH-TERMS";
@@ -27,6 +28,7 @@ export const RELAY_PUSH = "slotmesh-relay";
 export const RELAY_SILENCE_MS = 5000;
 export const RELAY_NOT_READY = new ReplyError("TRYAGAIN The proxies are still connecting to the new owner");
 export const MESSAGE_OUT_OF_ORDER = new ReplyError("TRYAGAIN The message would overtake a rejected write");
+export const OWNER_TOO_OLD = new ReplyError(`ERR the owner of the pinned database ${TOO_OLD}`);
 export const SLOT_IS_OPEN = new ReplyError(
   "TRYAGAIN The slot of this pinned database is migrating key by key. Finish or cancel that migration",
 );

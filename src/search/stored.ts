@@ -47,7 +47,7 @@ const isRevision = (entry: CatalogEntry, previous: CatalogEntry | undefined): bo
 /**
  * Returns the record that replaces `previous` with `entry`. The record of an FT.SYNUPDATE has only the new words,
  * because thousands of calls would otherwise each repeat all synonyms. The first synonyms are stored with the whole
- * definition, so that release 0.4.0 refuses them instead of ignoring them.
+ * definition.
  */
 export function changeTo(
   entry: CatalogEntry,

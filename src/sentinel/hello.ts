@@ -20,7 +20,7 @@ const MAX_SENTINELS = 128;
 const REFUSALS: Readonly<Record<Exclude<HelloRefusal, "duplicate">, string>> = {
   unsigned:
     "it is not signed. All sentinels need the same password. While the set has sentinels of Redis or " +
-    "slotmesh 0.5.0, set 'sentinel-signed-hellos no'",
+    "of the previous release, set 'sentinel-signed-hellos no'",
   signature: "its signature is wrong. All sentinels need the same sentinel-pass, requirepass or auth-pass",
   clock: "it is a replay, or the sender's clock differs by more than a minute",
 };

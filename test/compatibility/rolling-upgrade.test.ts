@@ -1,8 +1,9 @@
-// Upgrades a cluster with `cluster-write-acks` from an earlier release, node by node and under a write load. On the
-// way, the shard with nodes of both releases fails over in both directions, and loses a master of each release.
+// Upgrades a cluster with `cluster-write-acks` from the previous release, node by node and under a write load. On the
+// way, the shard with nodes of both releases fails over in both directions, and loses a master of each release. A proxy
+// of each release writes to a pinned database, and searches an index.
 import { expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
-import { must } from "../support/client.ts";
+import { ask, must } from "../support/client.ts";
 import { ListWriter } from "../support/clusters/list-writer.ts";
 import { isMasterAt, LIST, Shard } from "../support/clusters/shard.ts";
 import { mustRunCli } from "../support/copy/cli.ts";
@@ -10,6 +11,7 @@ import { eventually } from "../support/eventually.ts";
 import { buildRelease, hasCommit, UPGRADED_RELEASE } from "../support/install/earlier-release.ts";
 import { INSTALL_MS } from "../support/install/installs.ts";
 import { freePorts } from "../support/ports.ts";
+import { startInProcessProxy, startProxy } from "../support/proxy/proxy.ts";
 import { type Flags, redisCli, type Server, startSlotmesh } from "../support/servers.ts";
 import { TEST_TIMEOUT_MS } from "../support/timeouts.ts";
 
@@ -17,13 +19,15 @@ const scope = fileScope();
 
 const FLAGS = {
   "cluster-write-acks": 1,
+  "cluster-pinned-databases": "yes",
   appendonly: "yes",
   appendfsync: "always",
   "cluster-node-timeout": 2000,
 };
 /** Longer than the default of `cluster-manual-failover-timeout`. */
 const FAILOVER_ATTEMPT_MS = 12_000;
-const WRITES_PER_STEP = 20;
+const WRITES_PER_STEP = 10;
+const WRITE_PAUSE_MS = 20;
 
 let build: ReturnType<typeof buildRelease> | undefined;
 const earlierRelease = (): ReturnType<typeof buildRelease> =>
@@ -32,7 +36,7 @@ const earlierRelease = (): ReturnType<typeof buildRelease> =>
 test.skipIf(!hasCommit(UPGRADED_RELEASE))(
   `a rolling upgrade from ${UPGRADED_RELEASE} loses no acknowledged write`,
   async () => {
-    const startEarlier = await earlierRelease();
+    const { program, startServer: startEarlier } = await earlierRelease();
     const shard = await Shard.start(scope, {
       replicas: 2,
       voters: 2,
@@ -40,7 +44,33 @@ test.skipIf(!hasCommit(UPGRADED_RELEASE))(
       starterOf: () => startEarlier,
     });
     const [a, b, c, firstVoter, secondVoter] = shard.ports as [number, number, number, number, number];
-    const writer = new ListWriter(scope, LIST, shard.members);
+    // After TRYAGAIN, the index may exist.
+    const create = "FT.CREATE steps PREFIX 1 step: SCHEMA n NUMERIC".split(" ");
+    await eventually(async () => /^OK|already exists/.test(String(await ask({ port: a }, ...create))));
+    const pool = { cluster: shard.ports.map((port) => `127.0.0.1:${port}`) };
+    const proxies = [await startProxy(scope, pool, { program }), await startInProcessProxy(scope, pool)];
+    const writer = new ListWriter(scope, LIST, shard.members, 0, WRITE_PAUSE_MS);
+    const pinnedWriters = proxies.map(
+      ({ port }, i) => new ListWriter(scope, LIST, [port], i + 1, WRITE_PAUSE_MS),
+    );
+    const writers = [writer, ...pinnedWriters];
+
+    async function expectAcknowledged(port: number): Promise<void> {
+      for (const [database, { acknowledged }] of writers.entries())
+        await shard.expectElements(port, [...acknowledged], database);
+    }
+
+    /** Adds a document and an alias, and searches through each proxy. The voters take turns as the coordinator. */
+    async function expectSearch(master: number, step: number): Promise<void> {
+      await must({ port: master }, "HSET", `step:{${LIST}}:${step}`, "n", `${step}`);
+      const coordinator = { port: step % 2 === 0 ? firstVoter : secondVoter };
+      await eventually(() => must(coordinator, "FT.ALIASUPDATE", `alias${step}`, "steps"));
+      for (const proxy of proxies) {
+        const search = (): Promise<unknown> =>
+          must(proxy, "FT.SEARCH", `alias${step}`, "*", "LIMIT", "0", "0");
+        expect(await eventually(search)).toEqual([step + 1]);
+      }
+    }
 
     async function upgrade(port: number): Promise<void> {
       await shard.serverAt(port).stop();
@@ -79,19 +109,20 @@ test.skipIf(!hasCommit(UPGRADED_RELEASE))(
     ];
     await shard.withLogs(async () => {
       await writer.untilWritten(WRITES_PER_STEP);
-      for (const [name, run] of steps) {
+      for (const [step, [name, run]] of steps.entries()) {
         try {
           await run();
           const master = await shard.untilHealthy();
-          await writer.untilWritten(WRITES_PER_STEP);
-          await shard.expectElements(master, [...writer.acknowledged]);
+          for (const each of writers) await each.untilWritten(WRITES_PER_STEP);
+          await expectAcknowledged(master);
+          await expectSearch(master, step);
         } catch (error) {
           throw new Error(`${name}: ${String(error)}`, { cause: error });
         }
       }
-      await writer.stop();
+      for (const each of writers) await each.stop();
       await shard.untilHealthy();
-      for (const port of shard.members) await shard.expectElements(port, writer.acknowledged);
+      for (const port of shard.members) await expectAcknowledged(port);
     });
   },
   TEST_TIMEOUT_MS + INSTALL_MS, // the build may have to compile the release's engine
@@ -103,7 +134,7 @@ test.skipIf(!hasCommit(UPGRADED_RELEASE)).each<[string, Flags]>([
 ])(
   "a cluster with a password upgrades node by node, with %s",
   async (way, newFlags) => {
-    const startEarlier = await earlierRelease();
+    const { startServer: startEarlier } = await earlierRelease();
     const password = "secret";
     const timing = { "cluster-node-timeout": 2000 };
     const ports = await freePorts(3);

@@ -1,6 +1,6 @@
 // Delays the start of a master that has no AOF while one of its replicas has newer data. The master would start
 // with an old snapshot or with nothing. The node's own check (cluster/failover/restart.ts) gives up on a silent replica
-// after the node timeout, cannot promote a replica of release 0.3.0 or earlier, and needs a majority of the masters.
+// after the node timeout, and needs a majority of the masters.
 import { type Address, addressText } from "../../client/address.ts";
 import { keyCountsIn, numberIn } from "../../resp/info-fields.ts";
 import { infoAt, sendAll } from "../formation/candidates.ts";

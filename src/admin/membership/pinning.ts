@@ -23,7 +23,7 @@ export async function needsPinning(node: LiveNode, masters: readonly LiveNode[])
     if (!(error instanceof NodeReplyError)) throw error;
     throw new OperatorError(
       `the cluster has pinned databases, but ${node.address} rejects ${PINNED_DIRECTIVE} yes. Nothing was changed.\n` +
-        `Start a current slotmesh node with that directive. If no application uses these databases, you can instead run: slotmesh config set ${PINNED_DIRECTIVE} no`,
+        `Start a slotmesh node with that directive. If no application uses these databases, you can instead run: slotmesh config set ${PINNED_DIRECTIVE} no`,
     );
   });
   const settings = await readSettings(node, "databases").catch(ignoreErrorReply);

@@ -8,7 +8,7 @@ import type { DatabaseLocation } from "./location.ts";
 
 export const PINNED_DIRECTIVE = "cluster-pinned-databases";
 export const ENABLE_PINNING = `slotmesh config set ${PINNED_DIRECTIVE} yes`;
-export const PINNING_REMEDY = `All nodes must run a current slotmesh, with the same 'databases'. Then run: ${ENABLE_PINNING}`;
+export const PINNING_REMEDY = `All nodes must run slotmesh, with the same 'databases'. Then run: ${ENABLE_PINNING}`;
 
 /** Returns 0 unless the directive is on. */
 export const highestPinnedIn = (info: Info | undefined): number => numberIn(info, PINNED_DATABASES_FIELD);

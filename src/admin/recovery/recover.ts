@@ -110,7 +110,7 @@ async function requireSupport(cluster: LiveCluster, { masters }: RecoveryPlan): 
   for (const node of masters.map((master) => cluster.node(master.node.myself.id)))
     if ((await node.ask("CLUSTER", "RECOVER", "FILL").catch(ignoreRefused)) === undefined)
       throw new OperatorError(
-        `${node.address} rejects CLUSTER RECOVER. Use an administrator's login. On Redis, Valkey or an earlier slotmesh, ${manualStep}.`,
+        `${node.address} rejects CLUSTER RECOVER. Use an administrator's login. On Redis or Valkey, ${manualStep}.`,
       );
 }
 
@@ -163,7 +163,7 @@ async function removeLostNodes(cluster: LiveCluster, plan: RecoveryPlan): Promis
     await Promise.all(nodes.map((node) => forget(node, id)));
 }
 
-/** A replica that runs Redis, Valkey or an earlier release refuses the request. */
+/** A replica that runs Redis or Valkey refuses the request. */
 async function markReplicas(cluster: LiveCluster, { masters, survivorIds }: RecoveryPlan): Promise<void> {
   const words = rangeWords(rangesOf(masters.flatMap(({ unfilled }) => unfilled)));
   const replicaIds = survivorIds.filter((id) => !masters.some(({ node }) => node.myself.id === id));

@@ -43,7 +43,7 @@ async function planDatabaseMoves(
     const info = await readPinnedInfo(cluster.node(target.id));
     if (info !== undefined && highestPinnedIn(info) < database)
       throw new OperatorError(
-        `${nameOf(target.id)} has no pinned database ${database}. Choose another master, or on a current slotmesh run: ${ENABLE_PINNING}`,
+        `${nameOf(target.id)} has no pinned database ${database}. Choose another master, or on a slotmesh node run: ${ENABLE_PINNING}`,
       );
     const source = masters.find(({ slots }) => databasesIn(slots).includes(database))!;
     if (source !== target) moves.add(pinnedSlotOf(database)!, source.id, target.id);

@@ -350,7 +350,7 @@ function adviceFor(failure: string): string {
     return "The remaining slots can move once both masters have enough replicas to accept writes.";
   const lacksType = MODULE_TYPES.some(({ name }) => failure.includes(`(type ${name})`));
   if (lacksType || failure.includes("the source sent the unknown command"))
-    return "The target runs an earlier release. Upgrade it, then run the same command again.";
+    return "The target lacks a type or a command of the source. Upgrade or replace it, then run the same command again.";
   if (/payload version|Bad data format|Protocol error|[Uu]nsupported/.test(failure))
     return "The target cannot store this value. Change or delete the key, then run the same command again.";
   if (failure.includes(MAY_BE_OPEN))

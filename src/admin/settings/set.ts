@@ -113,7 +113,7 @@ class SettingChange {
         name,
         ...(SHARED_CREDENTIALS.has(name) ? LOGIN_DIRECTIVES : []),
       );
-      if (this.#isUnpinning && !current.has(name)) return undefined; // Redis, Valkey or an earlier release
+      if (this.#isUnpinning && !current.has(name)) return undefined; // Redis or Valkey
       const wanted = this.#wantedFor(current);
       await validateSettings(server, wanted).catch((error: unknown) => {
         if (!isRejection(error)) throw error;

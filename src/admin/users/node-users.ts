@@ -40,7 +40,7 @@ export class NodeUsers {
     if (typeof reply === "string" && reply.includes("Syntax error"))
       throw new OperatorError(
         `${this.node.address} cannot limit the user ${displayed(name)} to some databases: 'db=' and 'resetdbs' need ` +
-          "at least Valkey 9.1 or slotmesh 0.5.0. Nothing was changed. Upgrade the node first.",
+          "slotmesh, or Valkey 9.1 or later. Nothing was changed. Upgrade the node first.",
       );
   }
 

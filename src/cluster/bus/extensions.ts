@@ -8,7 +8,8 @@ import { EXTENSION, EXTENSION_TYPES, FORGOTTEN, HOSTNAME_MAX, ID_BYTES } from ".
 import type { Attributes, Extensions, Forgotten } from "./message.ts";
 
 const TEXTS = ["clientIpv4", "clientIpv6", "availabilityZone", "settingsVersion", "indexes"] as const;
-const PORTS = ["clientPort", "clientTlsPort"] as const;
+/** The attributes that are unsigned integers of 16 bits. */
+const NUMBERS = ["clientPort", "clientTlsPort", "protocolLevel"] as const;
 
 /** Returns one encoded extension per element. */
 export function encodeExtensions(extensions: Extensions): Uint8Array[] {
@@ -27,9 +28,9 @@ function encodeAttributes(attributes: Attributes): Uint8Array[] {
     const text = attributes[name];
     if (text !== undefined) encoded.push(encode(name, textPayload(text)));
   }
-  for (const name of PORTS) {
-    const port = attributes[name];
-    if (port !== undefined) encoded.push(encode(name, [port >> 8, port & 255]));
+  for (const name of NUMBERS) {
+    const number = attributes[name];
+    if (number !== undefined) encoded.push(encode(name, [number >> 8, number & 255]));
   }
   return encoded;
 }
@@ -94,7 +95,7 @@ function decodeForgotten(payload: Uint8Array): Forgotten[] {
 /** Returns undefined for an unknown type or an invalid value. */
 function decodeAttribute(type: number, payload: Uint8Array): Attributes | undefined {
   const text = readText(payload, 0, HOSTNAME_MAX);
-  const port = (payload[0] ?? 0) * 256 + (payload[1] ?? 0);
+  const number = (payload[0] ?? 0) * 256 + (payload[1] ?? 0);
   switch (type) {
     case EXTENSION_TYPES.shardId: {
       const shardId = readId(payload, 0);
@@ -105,9 +106,11 @@ function decodeAttribute(type: number, payload: Uint8Array): Attributes | undefi
     case EXTENSION_TYPES.clientIpv6:
       return isIpv6(text) ? { clientIpv6: text } : undefined;
     case EXTENSION_TYPES.clientPort:
-      return port === 0 ? undefined : { clientPort: port };
+      return number === 0 ? undefined : { clientPort: number };
     case EXTENSION_TYPES.clientTlsPort:
-      return port === 0 ? undefined : { clientTlsPort: port };
+      return number === 0 ? undefined : { clientTlsPort: number };
+    case EXTENSION_TYPES.protocolLevel:
+      return number === 0 ? undefined : { protocolLevel: number };
     case EXTENSION_TYPES.availabilityZone:
       return text === "" ? undefined : { availabilityZone: text };
     case EXTENSION_TYPES.settingsVersion:
@@ -119,7 +122,7 @@ function decodeAttribute(type: number, payload: Uint8Array): Attributes | undefi
   }
 }
 
-const ATTRIBUTES = ["shardId", ...TEXTS, ...PORTS] as const;
+const ATTRIBUTES = ["shardId", ...TEXTS, ...NUMBERS] as const;
 
 export const areAttributesEqual = (a: Attributes | undefined, b: Attributes | undefined): boolean =>
   a === b || ATTRIBUTES.every((name) => a?.[name] === b?.[name]);

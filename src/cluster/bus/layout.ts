@@ -88,9 +88,10 @@ export const EXTENSION_TYPES = {
    * and both skip unknown extensions.
    */
   readsCompact: 0x736d,
-  /** Also specific to slotmesh, like the next one. */
+  /** Also specific to slotmesh, like the next ones. */
   settingsVersion: 0x736e,
   indexes: 0x736f,
+  protocolLevel: 0x7370,
 } as const;
 /** Payload with the id of a forgotten node and its remaining time on the blacklist, in seconds. */
 export const FORGOTTEN = { id: 0, forSec: 40, bytes: 48 } as const;

@@ -6,7 +6,7 @@
 // replying in that format. Each new link negotiates again, so a node never sends a format that its peer
 // cannot read.
 //
-// Compact frames have no field for a node's attributes, and earlier releases reject additional fields. A heartbeat
+// Compact frames have no field for a node's attributes, and protocol level 1 rejects additional fields. A heartbeat
 // whose attributes have changed is therefore sent in Redis's format. Later compact heartbeats imply the same
 // attributes.
 import { encodeMessage, type Malformed } from "./codec.ts";

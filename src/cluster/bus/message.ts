@@ -120,6 +120,8 @@ export interface Attributes extends ClientAttributes {
   readonly settingsVersion?: string;
   /** Sent by a replica that has search indexes. Elections prefer a replica whose indexes are built. */
   readonly indexes?: IndexBuildState;
+  /** See base/protocol-level.ts. */
+  readonly protocolLevel?: number;
 }
 
 /**

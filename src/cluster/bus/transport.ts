@@ -50,7 +50,7 @@ export interface Transport {
 
 /** The next step if nodes that require a login do not accept each other. */
 export const PASSWORD_ADVICE =
-  "Nodes that require a login must share a password. Redis, Valkey and slotmesh 0.5.0 cannot prove one: " +
+  "Nodes that require a login must share a password. Redis, Valkey and the previous release of slotmesh cannot prove one: " +
   "use tls-cluster, or set 'cluster-bus-port-protected-mode no', which admits any peer";
 
 /** The reasons for rejecting a link whose peer is a cluster node with other security settings. */

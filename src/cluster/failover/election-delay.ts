@@ -61,7 +61,7 @@ export function electionDelayMs({ state }: StepContext, master: ClusterNode): nu
 
 /**
  * Returns a function that is true if a sibling with this replica's offset goes first. Built search indexes win, and
- * then the smaller id. Redis and earlier releases know only the id. All candidates must agree on the order, so the
+ * then the smaller id. Redis and Valkey know only the id. All candidates must agree on the order, so the
  * indexes count only if each of them reports their state.
  */
 function tieBreaker(

@@ -225,7 +225,7 @@ function askVoters(step: StepContext, master: ClusterNode, voters: readonly Clus
   if (witnesses !== undefined) state.election = { ...state.election, witnesses };
   for (const voter of voters) {
     const { link } = voter;
-    // A redis-server would vote without revoking the list. An earlier release refuses, because of `cleared`.
+    // A redis-server would vote without revoking the list.
     if (link === undefined || (needsRevocation === true && voter.dialect !== "slotmesh")) continue;
     // Send FAIL first on the same link, so that the voter knows of the failure before it sees the request.
     if (hasFailed(master)) step.send(link, { type: "fail", node: master.id });

@@ -1,5 +1,5 @@
 // A master that shuts down invites a replica to start a manual failover. The invitation is an MFSTART message in
-// the opposite direction, which Redis, Valkey and earlier releases ignore. It uses the bus, so the nodes' ACL user
+// the opposite direction, which Redis and Valkey ignore. It uses the bus, so the nodes' ACL user
 // needs no permission for CLUSTER FAILOVER.
 import type { Header, NodeId } from "../bus/message.ts";
 import type { ClusterNode } from "../node.ts";

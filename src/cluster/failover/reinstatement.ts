@@ -10,7 +10,7 @@
 //    the candidate may have won, so ../failover-abort.ts applies.
 //
 // The master asks nothing while a replica that flags it has more data, so that the replica can be elected.
-// redis-server and older releases report no flag, so their heartbeats count as confirmations.
+// Redis and Valkey report no flag, so their heartbeats count as confirmations.
 import type { GossipEntry } from "../bus/message.ts";
 import { sendToPeer } from "./write-acks/messages.ts";
 import { clearFailure, quorum } from "../failure.ts";

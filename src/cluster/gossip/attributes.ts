@@ -3,6 +3,7 @@
 //
 // A peer receives only the extensions that its kind of server knows. Redis 7.0 logs a warning for each unknown
 // extension, and Redis 8 would take Valkey's client IPv4 address for the cluster's internal secret.
+import { PREVIOUS_LEVEL, PROTOCOL_LEVEL } from "../../base/protocol-level.ts";
 import { type Attributes, FLAG_LIGHT_HEADER, type Header } from "../bus/message.ts";
 import { type BusDialect, type ClusterNode, isMaster } from "../node.ts";
 import type { ClusterState } from "../state.ts";
@@ -28,6 +29,17 @@ export function attributesFor(state: ClusterState, { dialect }: ClusterNode): At
   // A slotmesh peer derives a replica's shard ID and a default shard ID itself.
   if (dialect === "slotmesh" && (!isMaster(myself) || myself.shardId === undefined)) return attributes;
   return { ...attributes, shardId: state.shardIdOf(myself) };
+}
+
+const ONLY_LEVEL: Attributes = { protocolLevel: PROTOCOL_LEVEL };
+
+/** Adds the protocol level for a slotmesh peer. Unlike the other attributes, the level can wait for the next heartbeat. */
+export function withLevel(
+  attributes: Attributes | undefined,
+  { dialect }: ClusterNode,
+): Attributes | undefined {
+  if (dialect !== "slotmesh") return attributes;
+  return attributes === undefined ? ONLY_LEVEL : { ...attributes, ...ONLY_LEVEL };
 }
 
 /** True if the peer is a slotmesh node that knows this node, but is unknown here, as after CLUSTER FORGET. */
@@ -71,6 +83,7 @@ export function applyAttributes(
   if (sender.settingsVersion !== attributes?.settingsVersion) step.pending.routes = true;
   sender.settingsVersion = attributes?.settingsVersion;
   sender.indexes = attributes?.indexes;
+  sender.protocolLevel = attributes?.protocolLevel ?? PREVIOUS_LEVEL;
   const shardId = attributes?.shardId;
   if (shardId === undefined) return;
   if (shardId !== sender.shardId && sender.id === step.state.myself.masterId) step.saveSoon();

@@ -22,7 +22,7 @@ import { hasNoAddress, isInHandshake, isSuspected, isSuspectedOrFailed, type Clu
 import type { ClusterState } from "../state.ts";
 import type { Link } from "../state/link.ts";
 import type { StepContext } from "../step-context.ts";
-import { attributesFor, attributesForRemoved } from "./attributes.ts";
+import { attributesFor, attributesForRemoved, withLevel } from "./attributes.ts";
 
 /** Minimum number of random entries in a gossip section. */
 const RANDOM_ENTRIES = 3;
@@ -50,7 +50,9 @@ export function sendHeartbeat(
   const { hostname } = step.state.options;
   const forgotten = receiver?.needsForgottenList ? step.state.forgotten(step.nowMs) : [];
   if (receiver !== undefined) receiver.needsForgottenList = false;
-  const attributes = receiver ? attributesFor(step.state, receiver) : attributesForRemoved(step.state, link);
+  const attributes = receiver
+    ? withLevel(attributesFor(step.state, receiver), receiver)
+    : attributesForRemoved(step.state, link);
   const extensions: Extensions = {
     ...(attributes && { attributes }),
     ...(hostname === "" ? {} : { hostname }),

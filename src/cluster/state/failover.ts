@@ -121,7 +121,7 @@ export interface ReplicaStatus extends LogPosition {
   /** The last epoch for which a candidate may use this status. */
   readonly untilEpoch: number;
   /**
-   * Undefined if the replica has not synced in this shard since it started, or runs a release before 0.4.0.
+   * Undefined if the replica has not synced in this shard since it started.
    * `isRecent` is true if it was linked to the requester within the default limit of cluster-replica-validity-factor.
    */
   readonly lastWrite?: StreamPosition & { readonly isRecent: boolean };

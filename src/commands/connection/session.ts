@@ -1,4 +1,5 @@
 // Handlers for the connection commands AUTH, HELLO, SELECT, RESET, PING, ECHO and QUIT.
+import { LEVEL_FIELD, PROTOCOL_LEVEL } from "../../base/protocol-level.ts";
 import type { Args } from "../../engine/args.ts";
 import {
   DATABASE_OUT_OF_RANGE,
@@ -90,7 +91,7 @@ export function hello(ctx: Context, args: Args, reply: Reply): void {
 function writeHello({ client, server }: Context, reply: Reply): void {
   const { mode } = server.admin.config;
   const zone = server.admin.config.text("availability-zone");
-  reply.map((mode === "sentinel" ? 6 : 7) + (zone === "" ? 0 : 1) + (client.sharding === undefined ? 0 : 1));
+  reply.map((mode === "sentinel" ? 6 : 7) + (zone === "" ? 0 : 1) + (client.sharding === undefined ? 0 : 2));
   reply.bulk("server");
   reply.bulk("redis");
   reply.bulk("version");
@@ -110,6 +111,8 @@ function writeHello({ client, server }: Context, reply: Reply): void {
   if (client.sharding !== undefined) {
     reply.bulk(SHARDING_FIELD);
     reply.bulk(client.sharding);
+    reply.bulk(LEVEL_FIELD);
+    reply.integer(PROTOCOL_LEVEL);
   }
   if (zone === "") return;
   reply.bulk("availability_zone");

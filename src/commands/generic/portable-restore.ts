@@ -30,7 +30,7 @@ export function propagatePortably(ctx: Context, args: Args, expireAtMs: number):
   const version = payloadVersion(args.view(3));
   if (version <= RDB_VERSION) return false;
   const { hasForeignReplica, streamRdbVersion } = ctx.server.replication.master;
-  // Replicas of earlier slotmesh releases do not read version 15 either.
+  // The handshake promises only version 14, also for a slotmesh replica.
   const mayBeRejected = hasForeignReplica || version === RDB_VERSION_TEMPLATES;
   if (args.length(3) > ALWAYS_CONVERTED_BYTES && !mayBeRejected) return false;
   const isStream = ctx.keys.type(args.at(1), LOOKUP_NO_TOUCH) === TYPE_STREAM;

@@ -20,6 +20,7 @@ import {
   WAITAOF_ON_REPLICA,
 } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
+import { hasLevel, LEVEL_CAPABILITY } from "../../replication/peer-level.ts";
 import { requestDenied } from "../acl/denials.ts";
 import { integerAt, roundedIntegerAt, timeoutAt } from "../arguments.ts";
 import { clusterModeError } from "../cluster-mode.ts";
@@ -53,6 +54,7 @@ export function replconf(ctx: Context, args: Args, reply: Reply): void {
     return reply.simple(replication.master.challenge(ctx.client));
   if (args.count === 3 && args.is(1, "PROOF"))
     return replication.master.handleProof(ctx.client, args.latin1(2));
+  let asksForLevel = false;
   for (let i = 1; i < args.count; i += 2) {
     if (args.is(i, "ACK")) {
       const offset = args.number(i + 1);
@@ -62,9 +64,12 @@ export function replconf(ctx: Context, args: Args, reply: Reply): void {
       return; // REPLCONF ACK has no reply
     }
     if (args.is(i, "GETACK")) return replication.replica.handleGetAck(ctx.client);
-    replication.master.applySetting(ctx.client, settingAt(args, i));
+    const setting = settingAt(args, i);
+    asksForLevel ||= setting.type === "capability" && hasLevel(setting.name);
+    replication.master.applySetting(ctx.client, setting);
   }
-  reply.ok();
+  if (asksForLevel) reply.simple(`OK ${LEVEL_CAPABILITY}`);
+  else reply.ok();
 }
 
 /** A lease of 0 releases the client's hold. Only a user who may take the snapshot may hold writes for it. */

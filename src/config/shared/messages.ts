@@ -3,7 +3,6 @@
 //   REPLCONF SETTINGS compare ID DIGEST     replies `equal`, or `entries` followed by all entries
 //   REPLCONF SETTINGS write ID [ENTRY ...]  stores the newer entries, and replies with the greatest version counter
 //   REPLCONF SETTINGS keep ID               replaces the stored users of a former cluster with the running ones, and replies 1
-//   REPLCONF SETTINGS edited ID FILE        replies 1, on which the commands of release 0.4.0 leave that file alone
 //
 // Only operators write. A node reads from the masters instead, so the nodes' user cannot change any user.
 import type { CatalogResponse } from "../../catalog/messages.ts";

@@ -50,7 +50,7 @@ interface Existing {
   readonly texts: ReadonlyMap<string, string | undefined>;
   /** FT.DROPINDEX with one of these names would drop an index of another name. */
   readonly aliases?: ReadonlySet<string>;
-  /** Why the server cannot take indexes in the database. Without this check, a proxy of 0.4.0 would use database 0. */
+  /** Why the server cannot take indexes in the database. */
   readonly obstacle?: string;
 }
 
@@ -68,7 +68,7 @@ async function readExisting(owner: IndexOwner): Promise<Existing> {
   }
   if (database === 0) return { texts: new Map() };
   const obstacle = /wrong number of arguments|unknown command/i.test(list.message)
-    ? "cannot index that database. Redis indexes only database 0, and so does slotmesh up to 0.4.0"
+    ? "cannot index that database. Redis indexes only database 0"
     : `refuses it (${withoutArguments(list.message)})`;
   return { texts: new Map(), obstacle: `${owner.shard.address} ${obstacle}` };
 }

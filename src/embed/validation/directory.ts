@@ -14,7 +14,7 @@ export function readDirectory(value: unknown): string {
     warn(`dir ${dir} is below the current directory, because only a shell expands ~`);
   if (/^(?::memory:$|sqlite:)/i.test(dir))
     warn(`dir ${dir} is the name of a folder below the current directory`);
-  // Up to 0.4.0, a URL was taken for a path. The data of such a folder stays in use.
+  // Stored data may be in a folder whose path looks like a URL.
   if (!URL_START.test(dir) || exists(dir)) return dir;
   try {
     return fileURLToPath(new URL(dir, pathToFileURL("./")).href);

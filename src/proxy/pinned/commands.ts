@@ -41,7 +41,6 @@ import {
   TRACKING_WRITERS,
   trackingRequestOf,
 } from "./tracking-commands.ts";
-import { planScan } from "./unbound/scan.ts";
 
 export const ANSWERED_BY_OWNER: PinnedRoute = { plan: PLAIN_COMMANDS.read };
 
@@ -193,7 +192,6 @@ const ROUTES: ReadonlyMap<string, PinnedRoute> = new Map<string, PinnedRoute>([
   ["multi", pipelined(multi)],
   ["watch", { handle: (session) => session.startWatch(), isBarrier: true }],
   ["role", { plan: planRole }],
-  ["scan", { plan: planScan }],
   ["info", { plan: planInfo, isBarrier: true }],
   ["config|get", { plan: planConfigGet }],
   ["wait", WAIT],

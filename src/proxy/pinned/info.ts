@@ -23,7 +23,7 @@ import type { PinnedSession, Planner } from "./session.ts";
 const INFO_REPLICATION = encodeRequest(["INFO", "replication"]);
 /** A node lists the modules in one field that repeats, which a map cannot hold. The proxy has the same list. */
 const PROXY_SECTIONS = /^(Modules|Cluster|Shards)$/;
-/** In the other sections, the proxy supplies only these fields. An owner of release 0.3.0 may have become a replica. */
+/** In the other sections, the proxy supplies only these fields. */
 const PROXY_FIELDS =
   /^(redis_version|redis_mode|tcp_port|.*_expires_in_days|role|connected_clients|total_connections_received|unavailable_shards)$/;
 

@@ -37,8 +37,7 @@ export class OwnerCheck {
     // One check may fall into a quick handover.
     if (this.#preparingMs > CHECK_INTERVAL_MS + timeoutMs) owner.closeOwnLink(`${node.name} does not reply`);
     if (link === undefined) return;
-    if (this.#unlistedMs > (link.isBound ? MAX_UNLISTED_MS : 0))
-      return owner.closeOwnLink(`${node.name} is no longer the owner`);
+    if (this.#unlistedMs > MAX_UNLISTED_MS) return owner.closeOwnLink(`${node.name} is no longer the owner`);
     this.#sincePingMs += CHECK_INTERVAL_MS;
     if (this.#awaitsPong && this.#sincePingMs > timeoutMs)
       return owner.closeOwnLink(`${node.name} has not replied for ${this.#sincePingMs} ms`);

@@ -2,7 +2,7 @@
 // clients, and follows the slot map. A client with state has its own link, and stays with that node until the node
 // hands the state over or fails. docs/contributors/proxy.md describes the handover.
 import { READ_ONLY_CLIENT_NAME } from "../../acl/read-only-client.ts";
-import { formatScriptUser, isConfined, SCRIPT_USER_ATTRIBUTE } from "../../acl/script-user.ts";
+import { formatScriptUser, SCRIPT_USER_ATTRIBUTE } from "../../acl/script-user.ts";
 import { bytesOf } from "../../base/byte-text.ts";
 import { invariant } from "../../base/invariant.ts";
 import { reasonOf } from "../../io/reason.ts";
@@ -97,12 +97,6 @@ export class Owner implements PushListener {
 
   get hasOwnLink(): boolean {
     return this.#own !== NONE;
-  }
-
-  /** Whether the owner in the slot map binds connections. Undefined if this client has no connection there yet. */
-  get isBound(): boolean | undefined {
-    const link = this.ownLink ?? this.sharedLink;
-    return this.node === this.database.listedOwner && link.isOpen ? link.isBound : undefined;
   }
 
   get hasMoved(): boolean {
@@ -241,8 +235,6 @@ export class Owner implements PushListener {
     const profile = this.#profile;
     if (this.#needsUpdate(before)) {
       const { isNoTouch, isReadOnly, protocol, scriptUser } = profile;
-      if (!link.isBound || (isConfined(scriptUser) && !link.hasExtensions))
-        return this.closeOwnLink("the owner cannot change the connection");
       if (scriptUser !== before.scriptUser)
         await runOn(link, ["CLIENT", "SETINFO", SCRIPT_USER_ATTRIBUTE, bytesOf(scriptUser ?? "")]);
       if (isNoTouch !== before.isNoTouch)

@@ -5,16 +5,16 @@ import type { PublishRequest } from "../upstream/pubsub/hub.ts";
 import { TOPIC_KINDS, type TopicKind, VERBS } from "../upstream/pubsub/subscriber-link.ts";
 import { PLAIN_COMMANDS } from "./request.ts";
 import type { PinnedRoute, PinnedSession, Planner } from "./session.ts";
-import { ifBound } from "./unbound/pubsub.ts";
 
 type Handler = NonNullable<PinnedRoute["handle"]>;
 
-const subscribe = (kind: TopicKind): Handler =>
-  ifBound(kind, (session, args) => {
+const subscribe =
+  (kind: TopicKind): Handler =>
+  (session, args) => {
     session.owner.checkSocketLimit();
     session.subscriptions.subscribe(kind, topicsOf(args));
     session.startChecks();
-  });
+  };
 
 const unsubscribe =
   (kind: TopicKind): Handler =>
@@ -35,8 +35,6 @@ const planPublish =
     };
   };
 
-const planShardPublish = planPublish("shard");
-
 /** Channels belong to no database, so the other nodes count too, if they reply. */
 async function askNodes({ client, database, sharded }: PinnedSession): Promise<NodeAnswers> {
   const request = client.request();
@@ -51,13 +49,7 @@ async function askNodes({ client, database, sharded }: PinnedSession): Promise<N
 
 export const PUBSUB_ROUTES: readonly (readonly [string, PinnedRoute])[] = [
   ["publish", { plan: planPublish("channel") }],
-  [
-    "spublish",
-    {
-      plan: planShardPublish,
-      handle: ifBound("shard", (session, args, row) => session.forward(planShardPublish(session, args, row))),
-    },
-  ],
+  ["spublish", { plan: planPublish("shard") }],
   ...TOPIC_KINDS.flatMap((kind): [string, PinnedRoute][] => [
     [VERBS[kind][0], { handle: subscribe(kind), isBarrier: true }],
     [VERBS[kind][1], { handle: unsubscribe(kind), isBarrier: true }],

@@ -118,7 +118,7 @@ export class Relay implements PushListener, StatefulSession {
     if (refusalIn(error) !== undefined) return false;
     const { message } = error;
     if (error instanceof ShardError || message.startsWith("MOVED ")) return true;
-    return message === RELAY_NOT_READY.message || isRejection(message, true);
+    return message === RELAY_NOT_READY.message || isRejection(message);
   }
 
   async #askOnce(question: string): Promise<readonly string[] | ReplyError> {
@@ -135,8 +135,7 @@ export class Relay implements PushListener, StatefulSession {
     if (typeof outcome === "number") expectedCount = outcome;
     if (typeof outcome === "number" && answers.length < outcome) await waitAtMost(RELAY_SILENCE_MS, answered);
     this.#questions.delete(number);
-    // An owner of an earlier release has no relay.
-    if (typeof outcome !== "number") return link?.isOpen === true && !link.hasExtensions ? [] : outcome;
+    if (typeof outcome !== "number") return outcome;
     return answers.length >= outcome || link?.isOpen === true ? answers : RELAY_NOT_READY;
   }
 

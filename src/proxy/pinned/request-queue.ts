@@ -20,7 +20,7 @@ import type { ShardLink } from "../upstream/link.ts";
 import { ignoreReply } from "../upstream/reply-collector.ts";
 import type { Owner } from "./owner.ts";
 import { isFull, isRejection, refusalIn } from "./rejections.ts";
-import { type AttemptListener, type DataAccess, PinnedRequest, PLAIN_COMMANDS } from "./request.ts";
+import { type AttemptListener, PinnedRequest, PLAIN_COMMANDS } from "./request.ts";
 import { type Origin, originOf, type WriteOrigins } from "./wait.ts";
 
 /** How long requests wait for an owner if the pool has no `timeout`: twice the default `cluster-node-timeout`. */
@@ -129,10 +129,10 @@ export class OwnerQueue implements AttemptListener {
     const { lastSent, owner } = this;
     if (!this.#maySend) return false;
     if (lastSent === undefined) owner.locate();
-    // A node may accept a message although it rejects all keys. Only a node that knows the order can take both at once.
+    // A node may accept a message although it rejects all keys. It keeps only PUBLISH and SPUBLISH in order.
     const isMessage = request.command.access === "message";
     const followsKeys = lastSent !== undefined && this.#hasSentKeys;
-    if (isMessage && followsKeys && !(request.command.publishes && this.#link.hasExtensions)) return false;
+    if (isMessage && followsKeys && request.command.publishes !== true) return false;
     if (request.command.access !== "read") request.after ??= owner.database.pollHandover();
     const link = request.after === undefined ? owner.linkFor(request.needsOwnLink) : undefined;
     if (link === undefined || (lastSent !== undefined && link !== this.#link)) return false;
@@ -189,14 +189,11 @@ export class OwnerQueue implements AttemptListener {
     return steadyMs() - this.owner.database.movedAtMs < REPLICA_WAIT_MS;
   }
 
-  isRejection(error: string, access: DataAccess): boolean {
-    const { isBound } = this.#link;
+  isRejection(error: string): boolean {
     if (error.includes(IN_SCRIPT)) return false;
-    // A script may pass on these two errors of its first write, after it has published a message.
-    const mayBePassedOn = access === "script" && !isBound;
-    if (error === READ_ONLY_REPLICA.message) return !mayBePassedOn;
-    if (error === NO_REPLICAS.message && !mayBePassedOn) return this.hasRejected || this.#awaitsReplicas;
-    return error.startsWith(`MOVED ${this.owner.database.slot} `) || isRejection(error, isBound);
+    if (error === READ_ONLY_REPLICA.message) return true;
+    if (error === NO_REPLICAS.message) return this.hasRejected || this.#awaitsReplicas;
+    return error.startsWith(`MOVED ${this.owner.database.slot} `) || isRejection(error);
   }
 
   onReplied(request: PinnedRequest): void {

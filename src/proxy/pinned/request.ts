@@ -27,7 +27,7 @@ export interface AttemptListener {
   /** True if the node has rejected an earlier request that has not been repeated yet. */
   readonly hasRejected: boolean;
   /** Returns true if the error means that the request has not run, and that a later attempt may succeed. */
-  isRejection(error: string, access: DataAccess): boolean;
+  isRejection(error: string): boolean;
   /** Called before the end of the reply reaches the client, which may then submit its next request. */
   onReplied(request: PinnedRequest): void;
   /** Called after the reply has reached the client. */
@@ -86,7 +86,7 @@ export class PinnedRequest implements ReplyReceiver {
 
   /** Returns the cause if the error is a rejection. */
   protected rejectionIn(error: string): string | undefined {
-    return this.listener.isRejection(error, this.command.access) ? error : undefined;
+    return this.listener.isRejection(error) ? error : undefined;
   }
 
   take(bytes: Uint8Array, from: number, to: number, isLast: boolean): void {

@@ -7,7 +7,6 @@ import { encodeRequest } from "../../resp/encode.ts";
 import type { ShardLink } from "../upstream/link.ts";
 import { bulksOf, isError, ReplyCollector, type ReplyReceiver } from "../upstream/reply-collector.ts";
 import type { Owner } from "./owner.ts";
-import { leadToOwner } from "./unbound/wait.ts";
 
 const COLON = ":".charCodeAt(0);
 const GET_TERMS = encodeRequest(["CLIENT", "SETINFO", TERMS_ATTRIBUTE, "get"]);
@@ -21,7 +20,7 @@ export interface Origin {
   readonly connection: number;
   readonly database: Owner["database"];
   readonly movedAtMs: number;
-  /** The node's term before the first write. An owner of release 0.3.0 has none. */
+  /** The node's term before the first write. Undefined until the node has replied. */
   term: string | undefined;
 }
 
@@ -47,7 +46,7 @@ export function originOf(link: ShardLink, owner: Owner): Origin {
     [origin.term] = bulksOf(reply, 1);
     if (isError(reply)) originsByLink.delete(link);
   });
-  if (link.isBound) link.send(receiver, GET_TERMS);
+  link.send(receiver, GET_TERMS);
   return origin;
 }
 
@@ -77,20 +76,17 @@ export class WriteOrigins {
   /** Call before a transaction with WAIT is sent on the link. Returns the correction of that WAIT's reply. */
   verifyInTransaction(owner: Owner, link: ShardLink): (reply: Uint8Array) => Uint8Array {
     let terms: readonly string[] = [];
-    if (link.isBound) link.send(new ReplyCollector((reply) => (terms = bulksOf(reply))), GET_TERMS);
+    link.send(new ReplyCollector((reply) => (terms = bulksOf(reply))), GET_TERMS);
     return (reply) => this.#report(reply, (origin) => hasWrites(origin, owner, terms));
   }
 
   /** Corrects the reply to WAIT or WAITAOF. Also detects a change that the proxy has not noticed yet. */
   async verify({ owner, queue }: WaitingSession, reply: Uint8Array): Promise<Uint8Array> {
-    let terms: readonly string[] = [];
-    if (this.#origins.some(({ term }) => term !== undefined))
-      terms = bulksOf(
-        await new Promise((resolve) => queue.submitOwn(GET_TERMS, new ReplyCollector(resolve))),
-      );
-    const probed = this.#origins.filter((origin) => origin.term === undefined && isCurrent(origin, owner));
-    const isOwner = await leadToOwner(probed.map(({ link }) => link));
-    return this.#report(reply, (origin) => isOwner && hasWrites(origin, owner, terms));
+    const terms =
+      this.#origins.length === 0
+        ? []
+        : bulksOf(await new Promise((resolve) => queue.submitOwn(GET_TERMS, new ReplyCollector(resolve))));
+    return this.#report(reply, (origin) => hasWrites(origin, owner, terms));
   }
 }
 

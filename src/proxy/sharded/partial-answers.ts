@@ -1,5 +1,5 @@
 // Refuses the requests that would see one shard although they need all. A slotmesh node checks the calls of its
-// scripts itself. For other servers and earlier releases, the proxy searches the script's source.
+// scripts itself. For other servers, the proxy searches the script's source.
 import { bytesOf } from "../../base/byte-text.ts";
 import type { CommandTable, Row } from "../../commands/table.ts";
 import { digest } from "../../io/hash.ts";

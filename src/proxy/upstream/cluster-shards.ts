@@ -284,8 +284,9 @@ export class ClusterShards implements ShardSet, Redirects {
 
   #tick(): void {
     const handoverMs = MAX_HANDOVER_WAIT_MS + this.settings.timeoutMs;
-    const isInHandover = ({ isBound, profile }: ShardLink): boolean =>
-      isBound && steadyMs() - this.slots.movedAtSteadyMs[pinnedSlotOf(profile.database)!]! < handoverMs;
+    const isInHandover = ({ profile }: ShardLink): boolean =>
+      profile.isPinned === true &&
+      steadyMs() - this.slots.movedAtSteadyMs[pinnedSlotOf(profile.database)!]! < handoverMs;
     for (const node of this.#destinations) node.checkTimeout(isInHandover);
     this.#queries.tick(this.watchers.size > 0);
   }

@@ -6,7 +6,7 @@ import { bytesOf, byteText } from "../../base/byte-text.ts";
 import { isConnectionRefusal, isNoPasswordError, toolNameRequest } from "../../client/resp-client.ts";
 import { after } from "../../io/clock.ts";
 import type { Connection } from "../../io/sockets.ts";
-import { BIND_ATTRIBUTE, LINK_ATTRIBUTE } from "../../resp/bound-connection.ts";
+import { BIND_ATTRIBUTE, LINK_ATTRIBUTE, OWNER_TOO_OLD } from "../../resp/bound-connection.ts";
 import { encodeRequest, type Part } from "../../resp/encode.ts";
 import { ReplyError, withoutArguments } from "../../resp/errors.ts";
 import { SHARDING_FIELD, shardingName } from "../../resp/sharded-connection.ts";
@@ -18,9 +18,8 @@ import { errorText, ignoreReply, isError, ReplyCollector, type ReplyReceiver } f
 const RETRY_MS = 100;
 const PROBE_INTERVAL_MS = 2000;
 const UNSUPPORTED = /^(ERR|NOPERM|NOAUTH) /;
-const CANNOT_CONFINE = new ReplyError(
-  "NOPERM the database's owner cannot enforce this user's rules for databases: " +
-    "it needs slotmesh 0.5.0 or later, and the proxy's own user needs CLIENT SETINFO",
+const CANNOT_BIND = new ReplyError(
+  "NOPERM a pinned database needs CLIENT SETINFO: add +client|setinfo to the user that logs in to the nodes",
 );
 
 interface Step {
@@ -39,8 +38,6 @@ interface HandshakeLink {
 }
 
 export class Handshake {
-  isBound = false;
-  hasExtensions = false;
   /** True if the profile has a script user, and the shard is not known to apply it. */
   deniesScripts = false;
   /** True if the node refuses the calls of a script that would see only this shard. */
@@ -176,17 +173,22 @@ export class Handshake {
   }
 
   *#bindingSteps(): Generator<Step> {
-    const optional = (attribute: string, value: string, flag: "isBound" | "hasExtensions"): Step => ({
+    const step = (attribute: string, value: string): Step => ({
       request: ["CLIENT", "SETINFO", attribute, value],
       onReply: (error) => {
-        this[flag] = error === "";
-        // Release 0.4.0 may accept the rules for databases, but its tracking and search ignore them.
-        if (UNSUPPORTED.test(error) && isConfined(this.profile.scriptUser)) this.link.fail(CANNOT_CONFINE);
-        else this.#failOn(error, UNSUPPORTED);
+        if (error.startsWith("NOPERM ")) this.link.fail(CANNOT_BIND);
+        else if (error.startsWith("ERR Unrecognized option")) this.#refuseOwner();
+        else this.#failOn(error);
       },
     });
-    yield optional(BIND_ATTRIBUTE, "yes", "isBound");
-    yield optional(LINK_ATTRIBUTE, this.profile.isShared === true ? "shared" : "own", "hasExtensions");
+    yield step(BIND_ATTRIBUTE, "yes");
+    yield step(LINK_ATTRIBUTE, this.profile.isShared === true ? "shared" : "own");
+  }
+
+  /** Every node of protocol level 1 or later knows both attributes. */
+  #refuseOwner(): void {
+    this.destination.logHandshakeFailure(OWNER_TOO_OLD.message);
+    this.link.fail(OWNER_TOO_OLD);
   }
 
   *#scriptUserSteps(scriptUser: string): Generator<Step> {
@@ -201,7 +203,7 @@ export class Handshake {
     yield proof(["CLIENT", "SETINFO", SCRIPT_USER_ATTRIBUTE, bytesOf(scriptUser)], /^\+OK/);
     // Some servers accept any attribute. Only slotmesh has pinned databases.
     if (this.profile.isPinned === true) return;
-    // Only a release that checks scripts also applies rules for databases.
+    // Only a node that checks scripts also applies rules for databases.
     if (isConfined(scriptUser)) this.deniesScripts = !this.checksScripts;
     else yield proof(["INFO", "server"], /^slotmesh_version:/m);
   }

@@ -45,10 +45,6 @@ export class ShardLink {
   isBlocking = false;
   onDisconnected: (() => void) | undefined;
   pushes: PushListener | undefined;
-  /** True if the node has bound the latest connection to its pinned database. */
-  isBound = false;
-  /** True if that node also orders messages and relays the proxies' questions, which release 0.4.0 does not. */
-  hasExtensions = false;
   /** True if the node of the latest connection refuses partial answers in scripts. */
   checksScripts = false;
   #deniesScripts = false;
@@ -289,10 +285,8 @@ export class ShardLink {
     this.close("the connection was lost; the command may have been executed");
   }
 
-  #begin(outbox: Outbox, { isBound, hasExtensions, checksScripts, deniesScripts }: Handshake): void {
+  #begin(outbox: Outbox, { checksScripts, deniesScripts }: Handshake): void {
     this.checksScripts = checksScripts;
-    this.isBound = isBound;
-    this.hasExtensions = hasExtensions;
     this.#deniesScripts = deniesScripts;
     const queued = this.#queued ?? [];
     this.#queued = undefined;

@@ -80,7 +80,7 @@ export class ScriptCache {
   loadOn(link: ShardLink, names: readonly string[]): ShardLink {
     for (const name of names) {
       const request = this.#named.get(name) ?? this.#evaluated.get(name);
-      if (request === undefined && link.isBound) this.#fetch(link, name);
+      if (request === undefined && link.profile.isPinned === true) this.#fetch(link, name);
       if (request === undefined) continue;
       if (this.#loaded.get(link)?.connection !== link.nextConnection)
         this.#loaded.set(link, { connection: link.nextConnection, requests: new WeakSet() });

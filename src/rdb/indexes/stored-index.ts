@@ -5,16 +5,16 @@
 //
 // Aliases and synonyms are further options of a definition: `ALIASES n alias...` and `SYNONYMS group n word...`.
 //
-// An RDB has one AUX field per line, and the mutation log has one control record per change. Redis, Valkey and
-// earlier releases ignore both.
+// An RDB has one AUX field per line, and the mutation log has one control record per change. Redis and Valkey
+// ignore both.
 //
 //   ECHO slotmesh:index LINE     stores the entry, whatever its version
 //   ECHO slotmesh:unindex NAME   removes the entry without a tombstone
 //   ECHO slotmesh:synonyms counter origin name group word...
 //                                adds words to a synonym group, and gives the entry this version
 //
-// Up to release 0.4.0, every index belongs to database 0. For another database, the field and the records therefore
-// have names that those releases ignore, and their text starts with the number of the database.
+// These names are for database 0. For another database, the field and the records have
+// other names, and their text starts with the number of the database.
 //
 //   ECHO slotmesh:db-index DATABASE LINE
 //   ECHO slotmesh:db-unindex DATABASE NAME

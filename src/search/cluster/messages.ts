@@ -37,8 +37,8 @@ export interface Question {
   /** The arguments of the command after the name. */
   readonly words: readonly string[];
   /**
-   * The statistics for the scores, or `measure` to get the shard's part of them instead of results. Release 0.4.0
-   * takes either for a malformed request. Without them, a shard uses its own.
+   * The statistics for the scores, or `measure` to get the shard's part of them instead of results.
+   * Without them, a shard uses its own.
    */
   readonly statistics?: Statistics | "measure" | undefined;
 }
@@ -48,15 +48,13 @@ export const isRead = ({ operation }: Question): boolean =>
 
 export type QueryRequest = { readonly type: "query"; readonly slots: SlotBitmap } & Question;
 
-export type Lookup = "read" | "prepare" | "prepareExtended" | "prepareRelease5" | "prepareSkip";
+export type Lookup = "read" | "prepare" | "prepareSkip";
 
 export type Request =
   | QueryRequest
   /**
    * Returns the entries that have one of the names, or have it as an alias. `prepare` also fails if a `write` would be
-   * denied. `prepareExtended` is the same, but release 0.2.0 does not know it, and so shows that it could not take
-   * part. `prepareRelease5` does that for 0.4.0, and also fails if a replica is as old. Those releases ignore `others`.
-   * `prepareSkip` is like `prepareRelease5`, and announces an FT.CREATE with SKIPINITIALSCAN.
+   * denied. `prepareSkip` is the same, and announces an FT.CREATE with SKIPINITIALSCAN.
    */
   | { readonly type: Lookup; readonly name: string; readonly others?: readonly string[] }
   /**
@@ -126,8 +124,6 @@ function argumentsOf(request: Request): readonly string[] {
     }
     case "read":
     case "prepare":
-    case "prepareExtended":
-    case "prepareRelease5":
     case "prepareSkip":
       return [request.name, ...(request.others ?? [])];
     case "write":
@@ -135,7 +131,7 @@ function argumentsOf(request: Request): readonly string[] {
     case "replace":
       return request.entries.map(encodeEntry);
     case "cursor":
-      // Earlier releases know only database 0. The first of `words` is READ or DEL.
+      // Database 0 is implied. The first of `words` is READ or DEL.
       return [request.user, ...(request.database === 0 ? [] : [String(request.database)]), ...request.words];
     case "compare":
       return [request.digest];
@@ -176,10 +172,12 @@ function readRequest(words: WordReader): Request {
       const version = { counter: words.number(), origin: words.text() };
       return { type, operation, user, name, version, statistics, slots: words.slots(), words: words.rest() };
     }
-    case "read":
-    case "prepare":
+    // A coordinator of protocol level 1 has three words for `prepare`.
     case "prepareExtended":
     case "prepareRelease5":
+      return { type: "prepare", name: words.text(), others: words.rest() };
+    case "read":
+    case "prepare":
     case "prepareSkip":
       return { type, name: words.text(), others: words.rest() };
     case "write":

@@ -43,7 +43,7 @@ function readRow(words: WordReader): Row {
   };
 }
 
-/** Release 0.4.0 lacks these parts of a row, so they follow the last row, and only if the request has asked for them. */
+/** These parts of a row follow the last row, and only if the request has asked for them. */
 type Extras = Pick<Row, "payload" | "shares">;
 
 const hasExtras = ({ payload, shares }: Extras): boolean => (payload ?? shares) !== undefined;

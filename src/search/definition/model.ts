@@ -92,17 +92,3 @@ export interface IndexDefinition {
   readonly idleSeconds: number | undefined;
   readonly fields: readonly Field[];
 }
-
-/** True if the definition has an option that release 0.2.0 cannot read. */
-export const isExtended = ({ language, fields }: IndexDefinition): boolean =>
-  language !== "english" ||
-  fields.some((field) => field.indexesMissing || ("indexesEmpty" in field && field.indexesEmpty));
-
-/** True if the definition has an option that release 0.4.0 cannot read. */
-export const needsRelease5 = (definition: IndexDefinition): boolean =>
-  definition.aliases.length + definition.synonyms.size > 0 ||
-  definition.skipsInitialScan ||
-  definition.fields.some((field) => field.type === "VECTOR" && field.vamana !== undefined) ||
-  definition.hints.some((hint) => hint !== "NOHL" && hint !== "MAXTEXTFIELDS") ||
-  (definition.filter ?? definition.scoreField ?? definition.languageField ?? definition.payloadField) !==
-    undefined;

@@ -13,12 +13,8 @@ import {
   parseReplicaIdentity,
 } from "../../replication/in-sync-replicas.ts";
 import { answerPsync, type PsyncRequest } from "../../replication/psync.ts";
-import {
-  DATABASE_INDEXES_CAPABILITY,
-  INDEX_OPTIONS_CAPABILITY,
-  RDB_CAPABILITY,
-  PINNED_CAPABILITY,
-} from "../../replication/rdb-support.ts";
+import { levelOfCapability } from "../../replication/peer-level.ts";
+import { PINNED_CAPABILITY } from "../../replication/rdb-support.ts";
 import type { Part } from "../../resp/encode.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
@@ -99,7 +95,7 @@ export class ReplicationMaster {
   }
 
   get hasForeignReplica(): boolean {
-    return this.replicas.some((link) => !link.readsEveryVersion);
+    return this.replicas.some((link) => !link.isSlotmesh);
   }
 
   get streamRdbVersion(): number {
@@ -141,14 +137,12 @@ export class ReplicationMaster {
       case "address":
         link.address = fact.address;
         break;
-      case "capability":
+      case "capability": {
         if (fact.name === "eof") link.supportsEof = true;
         if (fact.name === "psync2") link.supportsPsync2 = true;
         if (fact.name === "rdb-channel-repl") link.isRedis8 = true;
-        if (fact.name === RDB_CAPABILITY) link.readsEveryVersion = true;
-        link.unconfirmedTypes = link.unconfirmedTypes.filter(({ capability }) => capability !== fact.name);
-        if (fact.name === DATABASE_INDEXES_CAPABILITY) link.storesPinnedIndexes = true;
-        if (fact.name === INDEX_OPTIONS_CAPABILITY) link.readsIndexOptions = true;
+        const level = levelOfCapability(fact.name);
+        if (level !== undefined) link.protocolLevel = Math.max(level, link.protocolLevel ?? 0);
         if (fact.name.startsWith(PINNED_CAPABILITY))
           link.pinnedDatabases = Number(fact.name.slice(PINNED_CAPABILITY.length)) || 0;
         if (fact.name.startsWith(MEMBER_CAPABILITY))
@@ -158,6 +152,7 @@ export class ReplicationMaster {
         if (fact.name.startsWith(EPOCHS_CAPABILITY))
           link.epochs = parseEpochs(fact.name.slice(EPOCHS_CAPABILITY.length)) ?? link.epochs;
         break;
+      }
       case "version":
         link.valkeyRelease = fact.major;
         break;
@@ -213,6 +208,7 @@ export class ReplicationMaster {
     const { history } = this.parts.state;
     const client = connectionOf(caller);
     const link = this.#linkOf(client);
+    fullSyncs.formats.requireLevel(link);
     if (
       link.member !== undefined &&
       this.parts.state.cluster?.admitSync(link.member.id, link.epochs) === false
@@ -496,7 +492,7 @@ export class ReplicationMaster {
       return link.client.close(
         "Disconnecting replica: its link is silent, although the cluster bus reaches it",
       );
-    if (link.phase === "online") this.parts.fullSyncs.formats.check(link);
+    if (link.phase === "online") this.parts.fullSyncs.formats.types.check(link);
     const arrived = this.parts.features.findSkipped(link);
     if (arrived !== undefined)
       return link.client.close(`the replica may lack ${arrived}, and needs a full sync`);

@@ -81,7 +81,7 @@ const FEATURES: Readonly<Record<ReplicaFeature, Feature>> = {
   hsetex: { text: "HSETEX", isAnnounced: hasFieldExpiry },
   keyLocking: {
     text: `functions with the flag ${KEY_LOCKING}`,
-    isAnnounced: (link) => link.readsEveryVersion,
+    isAnnounced: (link) => link.isSlotmesh,
     isInData: ({ functions }) =>
       [...functions.catalogue.libraries].some((library) =>
         library.functions.values().some(({ flags }) => flags.has(KEY_LOCKING)),
@@ -92,7 +92,7 @@ const FEATURES: Readonly<Record<ReplicaFeature, Feature>> = {
 
 const moduleFeature = (type: ModuleType): Feature => ({
   text: typesText([type]),
-  isAnnounced: (link) => !link.unconfirmedTypes.includes(type),
+  isAnnounced: (link) => link.isSlotmesh,
   isInData: ({ rdb }) => rdb.kindCounts(type.name).existing > 0,
   wasPropagated: ({ rdb }) => rdb.kindCounts(type.name).created > 0,
 });
@@ -155,7 +155,7 @@ export class ReplicaFeatures {
       link &&
       new ReplyError(
         `NOREPLICAS Replica ${addressOf(link)} may lack ${feature.text}, and would skip this write. Replace it with ` +
-          "a current slotmesh, or set 'repl-check-commands no' if every replica has the command",
+          "slotmesh, or set 'repl-check-commands no' if every replica has the command",
       )
     );
   }

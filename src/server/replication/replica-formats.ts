@@ -8,24 +8,24 @@ import {
   RDB_VERSION_PRODUCERS,
   RDB_VERSION_SHARED,
 } from "../../../assembly/rdb/format.ts";
+import { PREVIOUS_LEVEL, TOO_OLD } from "../../base/protocol-level.ts";
 import type { Config } from "../../config/config.ts";
 import { steadyMs } from "../../io/clock.ts";
 import type { Log } from "../../io/serving/log.ts";
 import { typesText } from "../../rdb/module-types.ts";
 import { VALKEY_FORMAT_RELEASE } from "../../replication/rdb-support.ts";
+import { ReplyError } from "../../resp/errors.ts";
 import type { Snapshots } from "../persistence/snapshots.ts";
 import { addressOf, MAX_ADDRESSES, type ReplicaLink } from "./replica-link.ts";
 import { ReplicaTypes, type ReplicaTypesParts } from "./replica-types.ts";
-import { losesIndexes, pinnedSyncObstacle } from "./pinned-replicas.ts";
+import { pinnedSyncObstacle } from "./pinned-replicas.ts";
 import type { Keys } from "../../engine/keys.ts";
 
 const FIRST_DELAY_MS = 2000;
 const MAX_DELAY_MS = 60_000;
 const WARNING_INTERVAL_MS = 60_000;
 
-const TOO_OLD = "the data has expiring hash fields, which the replica's version does not support";
-const LOSES_INDEXES =
-  "It runs an earlier release of slotmesh, which loses the search indexes outside database 0. Upgrade it, and give it a full sync before you promote it";
+const LACKS_FIELD_EXPIRY = "the data has expiring hash fields, which the replica's version does not support";
 
 interface ReplicaFormatsParts extends ReplicaTypesParts {
   readonly config: Config;
@@ -44,7 +44,7 @@ interface FailedSync {
 
 /** Returns the newest RDB version of a stream that the replica is known to read. */
 export function streamVersionOf(link: ReplicaLink): number {
-  if (link.readsEveryVersion) return RDB_VERSION_NEWEST;
+  if (link.isSlotmesh) return RDB_VERSION_NEWEST;
   // Every minor release of Redis 8 has the same handshake, so only a full sync shows what it reads.
   if (link.isRedis8) return Math.max(RDB_VERSION_FIELD_EXPIRY, link.syncedRdbVersion);
   return link.valkeyRelease === undefined ? RDB_VERSION : RDB_VERSION_SHARED;
@@ -67,29 +67,29 @@ export class ReplicaFormats {
     const { config, snapshots } = this.parts;
     if (link.withoutKeys) return RDB_VERSION;
     if (link.isBackup) return snapshots.oldestVersion(config.value("rdb-dialect"));
-    if (link.readsEveryVersion) return snapshots.oldestVersion("redis");
+    if (link.isSlotmesh) return snapshots.oldestVersion("redis");
     if (link.valkeyRelease !== undefined) return snapshots.oldestVersion("valkey");
     const dialect = link.isRedis8 ? "redis" : config.value("rdb-dialect");
     const triesEveryDetail = link.rdbOnly || (link.isRedis8 && !this.#failures.has(addressOf(link)));
     return triesEveryDetail ? snapshots.oldestVersion(dialect) : snapshots.requiredVersion(dialect);
   }
 
+  /** Throws a ReplyError if the replica must not sync at all, and logs the reason. */
+  requireLevel(link: ReplicaLink): void {
+    if ((link.protocolLevel ?? PREVIOUS_LEVEL) >= PREVIOUS_LEVEL) return;
+    this.#warn(link, `Refusing replica ${addressOf(link)}, which ${TOO_OLD}`);
+    throw new ReplyError(`NOMASTERLINK Can't SYNC: the replica ${TOO_OLD}`);
+  }
+
   /** Returns the error reply if the replica must not get a full sync now, and logs the reason. */
   refuse(link: ReplicaLink): string | undefined {
-    const reason = this.#isTooOld(link)
-      ? TOO_OLD
+    const reason = this.#lacksFieldExpiry(link)
+      ? LACKS_FIELD_EXPIRY
       : (pinnedSyncObstacle(this.parts.keys.pinned, link) ?? this.#recentFailure(link));
     if (reason === undefined) return undefined;
     this.#warn(link, `Refusing a full sync with replica ${addressOf(link)}: ${reason}`);
     // After any other error code, a replica falls back to SYNC.
     return `NOMASTERLINK Can't SYNC: ${reason}`;
-  }
-
-  /** Called periodically for an online replica, which receives commands that it may not know. */
-  check(link: ReplicaLink): void {
-    this.types.check(link);
-    if (losesIndexes(this.parts.keys.pinned, link))
-      this.#warn(link, `The data of replica ${addressOf(link)} may differ: ${LOSES_INDEXES}`);
   }
 
   onStarted(link: ReplicaLink, rdbVersion: number): void {
@@ -128,10 +128,9 @@ export class ReplicaFormats {
     this.#failures.set(addressOf(link), { rdbVersion, mayLackVersion, atMs: steadyMs(), delayMs });
   }
 
-  /** Recognizes Valkey 8, and the cluster nodes of slotmesh releases that announced no version. */
-  #isTooOld(link: ReplicaLink): boolean {
-    const { member, valkeyRelease } = link;
-    const isOld = valkeyRelease === undefined ? member !== undefined : valkeyRelease < VALKEY_FORMAT_RELEASE;
+  /** Recognizes Valkey 8. */
+  #lacksFieldExpiry(link: ReplicaLink): boolean {
+    const isOld = (link.valkeyRelease ?? Infinity) < VALKEY_FORMAT_RELEASE;
     return isOld && this.versionFor(link) > RDB_VERSION_SHARED;
   }
 

@@ -5,7 +5,6 @@
 import type { User } from "../../acl/users.ts";
 import type { KnownEpochs } from "../../cluster/state/failover.ts";
 import { soon } from "../../io/clock.ts";
-import { type ModuleType, MODULE_TYPES } from "../../rdb/module-types.ts";
 import type { Backlog } from "../../replication/backlog.ts";
 import type { LogReader } from "../../log/shared-bytes.ts";
 import type { ConnectedReplica, ReplicaIdentity } from "../../replication/in-sync-replicas.ts";
@@ -46,15 +45,11 @@ export class ReplicaLink implements ConnectedReplica {
   address = "";
   supportsEof = false;
   supportsPsync2 = false;
-  /** True for a slotmesh replica that reads every RDB version that this node writes. */
-  readsEveryVersion = false;
-  /** The module types that the replica has not announced. Only slotmesh announces any. */
-  unconfirmedTypes: readonly ModuleType[] = MODULE_TYPES;
+  /** Undefined unless the replica is slotmesh. */
+  protocolLevel: number | undefined;
   /** The highest pinned database that the replica can store. */
   pinnedDatabases = 0;
-  storesPinnedIndexes = false;
-  readsIndexOptions = false;
-  /** For each of `unconfirmedTypes`: the engine's count of created values at the last check of `ReplicaTypes`. */
+  /** For each module type: the engine's count of created values at the last check of `ReplicaTypes`. */
   createdValues: readonly number[] | undefined;
   /** True if the replica has announced a capability that only Redis 8 and later have. */
   isRedis8 = false;
@@ -68,7 +63,7 @@ export class ReplicaLink implements ConnectedReplica {
   member: ReplicaIdentity | undefined;
   /** The node ID that the replica expects its master to have, if it sent one. */
   masterId: string | undefined;
-  /** Replicas of earlier releases report no epochs. */
+  /** Only a replica with `cluster-write-acks` reports epochs. */
   epochs: KnownEpochs = { listEpoch: 0, masterEpoch: 0 };
   /** Set if the replica has sent REPLCONF CHALLENGE. */
   challenge: Challenge | undefined;
@@ -108,6 +103,11 @@ export class ReplicaLink implements ConnectedReplica {
 
   get ip(): string {
     return this.address === "" ? this.client.connection.remoteAddress : this.address;
+  }
+
+  /** A slotmesh replica reads every RDB version and every type that this node writes. */
+  get isSlotmesh(): boolean {
+    return this.protocolLevel !== undefined;
   }
 
   get user(): User {

@@ -1,4 +1,4 @@
-// Names the replicas that receive module types without having announced them. Only a current slotmesh announces
+// Names the replicas that receive module types without having announced them. Only slotmesh announces
 // them, so a Redis or Valkey replica is in doubt whether or not it has the modules. The checks read the engine's
 // counters at each sync and on a timer, so that writes cost nothing more.
 import type { Rdb } from "../../engine/rdb.ts";
@@ -35,7 +35,7 @@ export class ReplicaTypes {
 
   /** Returns the types of the data that the replica has not announced. */
   inDoubt(link: ReplicaLink): readonly ModuleType[] {
-    return isUnconfirmed(link) ? this.inUse.filter((type) => link.unconfirmedTypes.includes(type)) : [];
+    return isUnconfirmed(link) ? this.inUse : [];
   }
 
   mayLack(link: ReplicaLink): boolean {
@@ -45,13 +45,13 @@ export class ReplicaTypes {
   /** Called when a sync starts, and periodically for an online replica. */
   check(link: ReplicaLink): void {
     const address = addressOf(link);
-    if (link.unconfirmedTypes.length === 0) this.#unconfirmed.delete(address);
+    if (link.isSlotmesh) this.#unconfirmed.delete(address);
     if (!isUnconfirmed(link)) return;
-    const counts = link.unconfirmedTypes.map(({ name }) => this.parts.rdb.kindCounts(name));
+    const counts = MODULE_TYPES.map(({ name }) => this.parts.rdb.kindCounts(name));
     const earlier = link.createdValues;
     link.createdValues = counts.map(({ created }) => created);
     // A value that was deleted since the last check has reached the replica too.
-    const sent = link.unconfirmedTypes.filter((_, i) => {
+    const sent = MODULE_TYPES.filter((_, i) => {
       const { existing, created } = counts[i]!;
       return existing > 0 || created !== (earlier?.[i] ?? created);
     });
@@ -94,12 +94,9 @@ export class ReplicaTypes {
 }
 
 /** A client that only downloads an RDB does not load it. */
-const isUnconfirmed = (link: ReplicaLink): boolean =>
-  link.unconfirmedTypes.length > 0 && !link.rdbOnly && !link.withoutKeys;
+const isUnconfirmed = (link: ReplicaLink): boolean => !link.isSlotmesh && !link.rdbOnly && !link.withoutKeys;
 
 function warningOf(link: ReplicaLink, type: ModuleType): string {
   const [replica, values] = [`Replica ${addressOf(link)}`, typesText([type])];
-  if (link.readsEveryVersion || link.member !== undefined)
-    return `${replica} runs an earlier release of slotmesh, which cannot store ${values}. It cannot replicate while such keys exist. Upgrade it`;
-  return `${replica} may be unable to store ${values}. Without ${type.module} or a current slotmesh, it skips their commands and fails a full sync. Run slotmesh doctor before you promote it`;
+  return `${replica} may be unable to store ${values}. Without ${type.module}, it skips their commands and fails a full sync. Run slotmesh doctor before you promote it`;
 }

@@ -88,7 +88,6 @@ export function createSearch(lower: LowerLayers): SearchLayer {
     indexes,
     log,
     maintenance,
-    master: lower.replication.replication.master,
     memory,
     pauses,
     pinned: keys.pinned,

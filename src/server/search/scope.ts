@@ -1,5 +1,5 @@
-// Decides which database's index a request names. An index belongs to one database, but Redis and earlier releases
-// have indexes only in database 0, and serve them to the clients of every database. Such programs keep working:
+// Decides which database's index a request names. An index belongs to one database, but Redis
+// has indexes only in database 0, and serves them to the clients of every database. Such programs keep working:
 //
 // - A query for a name that the selected database lacks reaches the index of database 0.
 // - FT.INFO and FT._LIST show the indexes of database 0 in a database that has none and is not pinned. Applications

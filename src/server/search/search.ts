@@ -17,7 +17,7 @@ import { type AliasCommand, aliasChanges } from "../../search/aliases.ts";
 import type { Catalog } from "../../search/catalog.ts";
 import { parseAlteration, parseSynonymUpdate } from "../../search/definition/alteration.ts";
 import { writeAliases, writeInfo, writeSynonyms } from "../../search/definition/info.ts";
-import { type IndexDefinition, needsRelease5 } from "../../search/definition/model.ts";
+import type { IndexDefinition } from "../../search/definition/model.ts";
 import { parseDefinition } from "../../search/definition/parse.ts";
 import { definitionWords } from "../../search/definition/words.ts";
 import { checkPaths } from "../../search/documents/paths.ts";
@@ -30,8 +30,6 @@ import {
 } from "../../search/results/errors.ts";
 import type { NodeRole } from "../base/role.ts";
 import { connectionOf } from "../connections/client.ts";
-import type { ReplicationMaster } from "../replication/master.ts";
-import { requireCurrentReplicas, requireIndexingReplicas } from "../replication/pinned-replicas.ts";
 import type { Pauses } from "../writes/pauses.ts";
 import type { SearchCommand } from "./access.ts";
 import type { ClusterSearch, Revision } from "./cluster-link.ts";
@@ -69,7 +67,6 @@ interface SearchParts extends QueryParts {
   readonly deletions: DocumentDeletions;
   readonly log: Log;
   readonly maintenance: IndexMaintenance;
-  readonly master: Pick<ReplicationMaster, "replicas">;
   readonly memory: Memory;
   readonly pauses: Pauses;
   readonly pinned: PinnedDatabases;
@@ -118,8 +115,6 @@ export class NodeSearch implements Search {
     const name = words[0]!;
     if (catalog.resolve(name) !== undefined) throw INDEX_EXISTS;
     const definition = this.parseCreate(client, words);
-    if (client.database !== 0 && this.parts.pinned.isOn) requireIndexingReplicas(this.parts.master.replicas);
-    if (needsRelease5(definition)) requireCurrentReplicas(this.parts.master.replicas);
     // When a solo node joins a cluster, its definition must not replace the cluster's index of that name.
     const version = catalog.nextVersion(name, this.cluster?.isSolo === true ? 0 : nowMs(), randomHex(8));
     catalog.put({ name, version, definition }, "local");
@@ -185,7 +180,6 @@ export class NodeSearch implements Search {
     if (this.#clusterOf(database)?.revise(connectionOf(client), revision) === true) return;
     const catalog = this.#writableCatalog(client, database);
     const changes = revision.changesIn(catalog);
-    if (changes.some(needsRelease5)) requireCurrentReplicas(this.parts.master.replicas);
     const tieBreaker = randomHex(8);
     for (const definition of changes) catalog.put(catalog.revised(definition, tieBreaker), "local");
     if (revision.command === "ft.alter") this.parts.indexes.of(database).prepare(changes[0]!.name, undefined);

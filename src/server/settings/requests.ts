@@ -48,7 +48,6 @@ export function serveSettings(
   if (id !== "" && id !== parts.cluster.id) throw OTHER_NODE;
   if (type === "write") return reply.integer(write(parts, client.user, words));
   if (type === "keep") return reply.integer(keepUsers(parts, client.user));
-  if (type === "edited") return reply.integer(1);
   if (type !== "compare" || words.length !== 1) throw SYNTAX;
   const { config, nodeUser, settings, stored, table } = parts;
   const may = (name: string): boolean => canRun(table, client.user, name);

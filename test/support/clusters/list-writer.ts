@@ -20,6 +20,8 @@ export class ListWriter {
     scope: Scope,
     private readonly key: string,
     private readonly ports: readonly number[],
+    private readonly database = 0,
+    private readonly pauseMs = PAUSE_MS,
   ) {
     this.#running = this.#run();
     scope.defer(() => this.stop());
@@ -50,17 +52,18 @@ export class ListWriter {
         this.#lastFailure = `${port}: ${String(error)}`;
       }
       this.#client?.close();
-      await Bun.sleep(10 * PAUSE_MS);
+      await Bun.sleep(10 * this.pauseMs);
     }
   }
 
   async #writeTo(port: number): Promise<void> {
     this.#client = await Client.open(port);
+    if (this.database !== 0) await this.#client.ok("SELECT", this.database);
     while (!this.#isStopped) {
       const element = String(this.#sentCount++);
       await this.#client.must("RPUSH", this.key, element);
       this.acknowledged.push(element);
-      await Bun.sleep(PAUSE_MS);
+      await Bun.sleep(this.pauseMs);
     }
   }
 }

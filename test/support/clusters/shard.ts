@@ -112,9 +112,10 @@ export class Shard {
   }
 
   /** Expects that a node has all `elements` in `LIST`, in order. Unacknowledged writes may have added others. */
-  async expectElements(port: number, elements: readonly string[]): Promise<void> {
+  async expectElements(port: number, elements: readonly string[], database = 0): Promise<void> {
     const client = await this.serverAt(port).connect();
     await client.ok("READONLY");
+    if (database !== 0) await client.ok("SELECT", database);
     const expected = new Set(elements);
     const list = (await client.must("LRANGE", LIST, 0, -1)) as readonly string[];
     const kept = list.filter((element) => expected.has(element));

@@ -8,7 +8,7 @@ import { succeeds } from "./installs.ts";
 import { copyFromCheckout, SOURCES } from "./repository.ts";
 
 /** The commit of the release from which the rolling upgrade starts. */
-export const UPGRADED_RELEASE = "027e3374";
+export const UPGRADED_RELEASE = "6742d22a8";
 
 /** False in a shallow clone, and in a source archive. */
 export const hasCommit = (commit: string): boolean =>
@@ -16,11 +16,17 @@ export const hasCommit = (commit: string): boolean =>
 
 const isCompiled = (part: string): boolean => part.startsWith("build/");
 
+export interface BuiltRelease {
+  /** The command line of `slotmesh`. */
+  readonly program: readonly string[];
+  readonly startServer: typeof startSlotmesh;
+}
+
 /**
- * Returns a function like `startSlotmesh` that starts the release. The build reuses this checkout's packages and
+ * The build reuses this checkout's packages and
  * WebAssembly if their sources are unchanged. Otherwise the release's setup script installs or compiles its own.
  */
-export async function buildRelease(scope: Scope, commit: string): Promise<typeof startSlotmesh> {
+export async function buildRelease(scope: Scope, commit: string): Promise<BuiltRelease> {
   const dir = tempDir(scope);
   const sources = SOURCES.filter((part) => !isCompiled(part));
   await succeeds(["git", "archive", "--output", `${dir}/sources.tar`, commit, ...sources], ROOT);
@@ -29,8 +35,11 @@ export async function buildRelease(scope: Scope, commit: string): Promise<typeof
   if (readFileSync(`${dir}/bun.lock`).equals(readFileSync(`${ROOT}bun.lock`)))
     symlinkSync(`${ROOT}node_modules`, `${dir}/node_modules`);
   await succeeds([process.execPath, "src/tooling/setup.ts"], dir);
-  const command = [process.execPath, `${dir}/src/main.ts`, "server"];
+  const program = [process.execPath, `${dir}/src/main.ts`];
   const base = { bind: "127.0.0.1", save: "", "warm-up": "no" };
-  return (serverScope, flags = {}, options = {}) =>
-    start(serverScope, `slotmesh ${commit}`, command, { ...base, ...flags }, options);
+  return {
+    program,
+    startServer: (serverScope, flags = {}, options = {}) =>
+      start(serverScope, `slotmesh ${commit}`, [...program, "server"], { ...base, ...flags }, options),
+  };
 }

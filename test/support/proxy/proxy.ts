@@ -53,16 +53,21 @@ export async function startInProcessProxy(scope: Scope, settings: ProxySettings)
   };
 }
 
+interface ProxyOptions extends Pick<StartOptions, "openFiles" | "runtime"> {
+  /** The command line of `slotmesh`. Default: this checkout under `runtime`. */
+  readonly program?: readonly string[];
+}
+
 /** Starts a proxy with a single pool. It listens on a free port unless `settings` has `listen`. */
 export async function startProxy(
   scope: Scope,
   settings: ProxySettings,
-  { openFiles, runtime = TESTED_RUNTIME }: Pick<StartOptions, "openFiles" | "runtime"> = {},
+  { openFiles, runtime = TESTED_RUNTIME, program = slotmesh(runtime) }: ProxyOptions = {},
 ): Promise<RunningProxy> {
   const port = await freePort();
   const file = join(tempDir(scope), "proxy.yml");
   writeFileSync(file, proxyText(port, settings));
-  const child = spawn(scope, [...withOpenFiles(openFiles), ...slotmesh(runtime), "proxy", file]);
+  const child = spawn(scope, [...withOpenFiles(openFiles), ...program, "proxy", file]);
   await child.waitForOutput("Try: redis-cli");
   return { port, child, file, connect: connector(scope, port) };
 }

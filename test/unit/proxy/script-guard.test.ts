@@ -44,7 +44,7 @@ test.each([
   expect(received).toEqual([...CALLS.map((name) => (isAllowed ? name : "EVAL")), "MGET"]);
 });
 
-test("slotmesh 0.4.0 receives no search of a confined user, although it accepts the rules", async () => {
+test("a shard that checks no scripts receives no search of a confined user, although it accepts the rules", async () => {
   const { shard, received } = await startShard("slotmesh", "+OK");
   const link = shard.link({ protocol: 2, database: 1, scriptUser: "shop on &* db=1 +@all" }, 0);
   const reply = await sendRequest(link, encodeRequest(["FT.SEARCH", "index", "*"]));

@@ -103,11 +103,11 @@ describe("a replica", () => {
     expect(harness.receive("+PO")).toEqual([]);
     expect(harness.receive("NG\r\n")).toEqual([
       "send REPLCONF listening-port 7001",
-      "send REPLCONF capa eof capa psync2 capa slotmesh-aliases capa slotmesh-rdb-14 capa slotmesh-json-bloom capa slotmesh-series-sketches capa slotmesh-vector-sets capa slotmesh-suggestions",
+      "send REPLCONF capa eof capa psync2 capa slotmesh-level:2 capa slotmesh-aliases capa slotmesh-rdb-14 capa slotmesh-json-bloom capa slotmesh-series-sketches capa slotmesh-vector-sets capa slotmesh-suggestions",
       "send REPLCONF version 9.0.0",
     ]);
     expect(harness.receive("+OK\r\n")).toEqual([]);
-    expect(harness.receive("+OK\r\n+OK\r\n")).toEqual(["send PSYNC ? -1"]);
+    expect(harness.receive("+OK slotmesh-level:2\r\n+OK\r\n")).toEqual(["send PSYNC ? -1"]);
     expect(harness.receive(`+FULLRESYNC ${ID} 77\r\n`)).toEqual([]);
     expect(harness.machine.state).toBe("sync");
     expect(harness.receive("\n\n$8\r\nREDI")).toEqual([`rdbStart ${ID} 77 8`, "rdbData REDI"]);
@@ -117,6 +117,23 @@ describe("a replica", () => {
     harness.environment.offset = 77;
     expect(harness.loaded()).toEqual(["send REPLCONF ACK 77", "stream *1\r\n", "stream more"]);
     expect(harness.receive("*1\r\n")).toEqual(["stream *1\r\n"]);
+  });
+
+  const unknown = (option: string): string => `-ERR Unrecognized REPLCONF option: ${option}\r\n`;
+  test.each([
+    ["Valkey", unknown("SEARCH") + unknown("SERIES"), "send PSYNC ? -1"],
+    ["protocol level 1", "-ERR syntax error\r\n-ERR needs cluster mode\r\n", "send PSYNC ? -1"],
+    ["an older slotmesh", `-ERR syntax error\r\n${unknown("SERIES")}`, "disconnect"],
+  ])("probes a master that announces no protocol level: %s", (_, replies, outcome) => {
+    const harness = new Harness();
+    harness.replicate();
+    harness.connected();
+    harness.receive("+PONG\r\n");
+    expect(harness.receive("+OK\r\n".repeat(3))).toEqual([
+      "send REPLCONF SEARCH - - -",
+      "send REPLCONF SERIES - - -",
+    ]);
+    expect(harness.receive(replies)).toEqual([outcome]);
   });
 
   test("loads an RDB with an EOF marker and acknowledges at once", () => {
@@ -137,7 +154,7 @@ describe("a replica", () => {
       "send AUTH secret",
       "send REPLCONF listening-port 7001",
       "send REPLCONF ip-address 192.168.1.9",
-      "send REPLCONF capa eof capa psync2 capa slotmesh-aliases capa slotmesh-rdb-14 capa slotmesh-json-bloom capa slotmesh-series-sketches capa slotmesh-vector-sets capa slotmesh-suggestions",
+      "send REPLCONF capa eof capa psync2 capa slotmesh-level:2 capa slotmesh-aliases capa slotmesh-rdb-14 capa slotmesh-json-bloom capa slotmesh-series-sketches capa slotmesh-vector-sets capa slotmesh-suggestions",
       "send REPLCONF version 9.0.0",
     ]);
     expect(harness.receive("-WRONGPASS invalid username-password pair\r\n")).toEqual(["disconnect"]);
@@ -147,7 +164,9 @@ describe("a replica", () => {
     harness.connected();
     expect(harness.receive("+PONG\r\n")[0]).toBe("send AUTH copier secret");
     // The handshake continues if an old master rejects a REPLCONF option.
-    expect(harness.receive("+OK\r\n+OK\r\n-ERR unknown\r\n+OK\r\n+OK\r\n")).toEqual(["send PSYNC ? -1"]);
+    expect(harness.receive("+OK\r\n+OK\r\n-ERR unknown\r\n+OK slotmesh-level:2\r\n+OK\r\n")).toEqual([
+      "send PSYNC ? -1",
+    ]);
   });
 
   test("requests a partial resync and adopts the master's new replication ID", () => {
@@ -165,7 +184,7 @@ describe("a replica", () => {
     harness.tickAfter(100);
     harness.connected();
     harness.receive("+PONG\r\n");
-    harness.receive("+OK\r\n+OK\r\n+OK\r\n");
+    harness.receive("+OK\r\n+OK slotmesh-level:2\r\n+OK\r\n");
     expect(harness.receive("+CONTINUE\r\n")).toEqual(["partialResync undefined", "send REPLCONF ACK 500"]);
   });
 
@@ -296,7 +315,7 @@ describe("a replica", () => {
     harness.closed();
     harness.tickAfter(100);
     harness.connected();
-    harness.receive("+PONG\r\n+OK\r\n+OK\r\n+OK\r\n+CONTINUE\r\n");
+    harness.receive("+PONG\r\n+OK\r\n+OK slotmesh-level:2\r\n+OK\r\n+CONTINUE\r\n");
     expect(harness.machine.state).toBe("connected");
     harness.closed();
     expect(harness.tickAfter(100)).toEqual(["connect 10.0.0.1:7000"]);
@@ -312,7 +331,7 @@ describe("a replica", () => {
     harness.tickAfter(100);
     harness.connected();
     harness.receive("+PONG\r\n");
-    harness.receive("+OK\r\n+OK\r\n+OK\r\n");
+    harness.receive("+OK\r\n+OK slotmesh-level:2\r\n+OK\r\n");
     harness.receive(`+FULLRESYNC ${ID} 0\r\n$1\r\nxstream`);
     expect(
       words(harness.machine.step({ type: "loadFailed", reason: "wrong checksum" }, harness.nowMs)),
@@ -391,7 +410,7 @@ test("unsupported data delays each further sync longer, until a link has lasted 
     expect(harness.tickAfter(delayMs - 1)).toEqual([]);
     expect(harness.tickAfter(1)).toEqual(["connect 10.0.0.1:7000"]);
     harness.connected();
-    harness.receive(`+PONG\r\n+OK\r\n+OK\r\n+OK\r\n+FULLRESYNC ${ID} 10\r\n$4\r\nRDB!`);
+    harness.receive(`+PONG\r\n+OK\r\n+OK slotmesh-level:2\r\n+OK\r\n+FULLRESYNC ${ID} 10\r\n$4\r\nRDB!`);
     harness.loaded();
     expect(harness.machine.backoff).toBeUndefined();
   };

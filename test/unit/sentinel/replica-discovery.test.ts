@@ -84,12 +84,12 @@ test.each(["verifies_replicas:1", "connected_slaves:0", "role:slave"])(
   },
 );
 
-test("release 0.5.0 lists any replica as the default user after RESET, so it must have no other user", () => {
-  const logsIn = (version: string, ...users: string[]): boolean =>
-    monitor(`slotmesh_version:${version}\r\n${infoOf()}`, listOf("default"), [], users).logsIn;
-  expect(logsIn("0.5.0", "default")).toBe(true);
-  expect(logsIn("0.5.0", "copier", "default")).toBe(false);
-  expect(logsIn("0.6.0", "copier", "default")).toBe(true);
+test("protocol level 1 lists any replica as the default user after RESET, so it must have no other user", () => {
+  const logsIn = (level: string, ...users: string[]): boolean =>
+    monitor(`slotmesh_version:0\r\n${level}${infoOf()}`, listOf("default"), [], users).logsIn;
+  expect(logsIn("", "default")).toBe(true);
+  expect(logsIn("", "copier", "default")).toBe(false);
+  expect(logsIn("slotmesh_protocol_level:2\r\n", "copier", "default")).toBe(true);
 });
 
 test("a temporary error of CLIENT LIST causes no warning", () => {

@@ -54,7 +54,7 @@ export function* checkDatabases({ isCluster, nodes }: DoctorSurvey): Iterable<Dr
   const outdated = nodes.filter(({ settings }) => settings?.has(EXEMPT_DIRECTIVE) === false);
   const upgrade =
     outdated.length > 0
-      ? `First upgrade ${listOf(outdated.map(({ address }) => address))} to a current slotmesh. `
+      ? `First replace ${listOf(outdated.map(({ address }) => address))} with slotmesh. `
       : "";
   // Never serious, because a pinned database may be a cache.
   yield { id: "database-evictable", severity: "warning", ...risk, remedy: upgrade + risk.remedy };

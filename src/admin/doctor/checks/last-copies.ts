@@ -1,5 +1,4 @@
 // The remedies for a cluster in which a wrong step can destroy the last copy of some keys.
-import { VERSION } from "../../../config/version.ts";
 import { keyCountsIn, numberIn } from "../../../resp/info-fields.ts";
 import { unfilledSlotsOf } from "../../node-view.ts";
 import { firstBy } from "../../placement/model.ts";
@@ -81,7 +80,7 @@ function replicasAheadOfSnapshots(nodes: readonly NodeFacts[]): NodeFacts[] {
   const candidates = nodes.filter(
     ({ info, settings, flags }) =>
       info?.get("aof_enabled") === "0" &&
-      (info.get("slotmesh_version") !== VERSION || flags.has("nofailover")) &&
+      (!info.has("slotmesh_version") || flags.has("nofailover")) &&
       numberIn(settings, "cluster-write-acks") === 0 &&
       info.get("master_link_status") === "down" &&
       info.get("master_link_down_since_seconds") !== "-1",

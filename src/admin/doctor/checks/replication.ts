@@ -46,7 +46,7 @@ function* checkTypes(gaps: readonly TypeGap[]): Iterable<Draft> {
       id: "replica-lacks-type",
       severity: isCertain ? "serious" : "warning",
       message: `${count(group.length, "replica")} ${problem} store the master's ${typesText(types)}. A failover to such a replica loses those keys.`,
-      remedy: `Do not promote such a replica. Replace it with an empty server that runs a current slotmesh, or Redis with ${modulesText(types)}.`,
+      remedy: `Do not promote such a replica. Replace it with an empty server that runs slotmesh, or Redis with ${modulesText(types)}.`,
       nodes: group,
     };
   }

@@ -23,7 +23,7 @@ export function* checkSearch({ nodes }: DoctorSurvey): Iterable<Draft> {
     severity: "warning",
     message: `${subject(lacking, "node", "lacks", "lack")} search indexes that a master has. Searches fail while such a node serves slots.`,
     remedy:
-      "Compare FT._LIST on the nodes. Replace the nodes that run Redis, Valkey or an earlier release: slotmesh add-node, then slotmesh drain.",
+      "Compare FT._LIST on the nodes. Replace the nodes that run Redis or Valkey: slotmesh add-node, then slotmesh drain.",
     nodes: lacking,
   };
   const full = readable.filter(({ info }) => numberIn(info, "search_number_of_indexes_out_of_memory") > 0);

@@ -42,7 +42,7 @@ export async function exportSlots(
 async function exportFailure(job: Job | undefined, target: LiveNode): Promise<string> {
   if (job === undefined) return "the source no longer lists the migration";
   const reason = `${job.state}: ${job.message}`;
-  // Valkey and older releases close the connection without sending their error to the source.
+  // Valkey closes the connection without sending its error to the source.
   const imports = await target.ask("CLUSTER", "GETSLOTMIGRATIONS").catch(() => null);
   const cause = jobsIn(imports, "IMPORT").find(({ name }) => name === job.name)?.message ?? "";
   return job.state !== "failed" || reason.includes(cause)

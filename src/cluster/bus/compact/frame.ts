@@ -4,9 +4,6 @@
 // A compact frame is a MessagePack byte string (0xc6 and a 4-byte length) that contains one array of
 // integers, strings and byte strings. Redis frames start with "R", so both formats can be mixed on one link.
 //
-// Releases up to b2bb7648 also send *brief* heartbeats, which a node must accept. They contain no array: only
-// one byte below 0x80 (the message type and header bits), the offset if it changed (7 bytes), and the gossip.
-//
 // The library, msgpackr, can also decode maps, errors, regular expressions and its own "record" type, and it
 // generates code to decode records. A peer must not be able to trigger these features, so `isFlatArray`
 // checks each array before msgpackr decodes it.
@@ -46,14 +43,6 @@ export const NEW_OFFSET = 8;
 export const NEW_EPOCHS = 16;
 export const NEW_SLOTS = 32;
 export const NEW_PROFILE = 64;
-
-/**
- * The first byte of a brief heartbeat is below this value. The byte's high four bits are the message type,
- * and its low four bits are the header bits CLUSTER_FAILS, PAUSED, FORCE_ACK and NEW_OFFSET.
- */
-export const BRIEF_END = 0x80;
-export const BRIEF_TYPE_SHIFT = 4;
-export const OFFSET_BYTES = 7;
 
 const REFUSED = -128;
 /**

@@ -7,11 +7,9 @@ import type { SlotBitmap } from "../../../base/slot-bitmap.ts";
 import { intern } from "../../interning.ts";
 import type { Malformed } from "../codec.ts";
 import { type Interest, isTable, type SubscriptionKey } from "../interest.ts";
-import { HOSTNAME_MAX, ID_BYTES, IP_BYTES, TYPES } from "../layout.ts";
+import { HOSTNAME_MAX, ID_BYTES, IP_BYTES } from "../layout.ts";
 import type { Body, BusMessage, Extensions, Header, NodeId } from "../message.ts";
 import {
-  BRIEF_END,
-  BRIEF_TYPE_SHIFT,
   CLUSTER_FAILS,
   COMPACT_TYPES,
   FORCE_ACK,
@@ -20,9 +18,7 @@ import {
   NEW_OFFSET,
   NEW_PROFILE,
   NEW_SLOTS,
-  OFFSET_BYTES,
   PAUSED,
-  readUint,
 } from "./frame.ts";
 import { GossipReader } from "./gossip.ts";
 import type { Profiles } from "./profiles.ts";
@@ -130,7 +126,6 @@ export class CompactReader {
    */
   read(bytes: Uint8Array, from: number, to: number): BusMessage | Malformed {
     try {
-      if (from < to && bytes[from]! < BRIEF_END) return this.#readBrief(bytes, from, to);
       if (!isFlatArray(bytes, from, to))
         throw new Error("contents that are not an array of integers and strings");
       const values = new Values(unpackr.unpack(bytes, { start: from, end: to }));
@@ -144,29 +139,6 @@ export class CompactReader {
         malformed: `a compact frame with ${problem instanceof Error ? problem.message : "invalid data"}`,
       };
     }
-  }
-
-  #readBrief(bytes: Uint8Array, from: number, to: number): BusMessage {
-    const first = bytes[from]!;
-    const type = TYPES[first >> BRIEF_TYPE_SHIFT];
-    if (type !== "ping" && type !== "pong" && type !== "meet")
-      throw new Error("a brief heartbeat of an invalid type");
-    const bits = first & ((1 << BRIEF_TYPE_SHIFT) - 1);
-    const hasOffset = (bits & NEW_OFFSET) !== 0;
-    const gossipAt = from + 1 + (hasOffset ? OFFSET_BYTES : 0);
-    const old = this.#header;
-    if (old === undefined || gossipAt > to) throw new Error("an incomplete header");
-    if (bits !== this.#bits) {
-      const offset = hasOffset ? readUint(bytes, from + 1, OFFSET_BYTES) : old.offset;
-      if (!Number.isSafeInteger(offset)) throw new Error("a replication offset out of range");
-      this.#setHeader({ ...old, offset }, bits);
-    }
-    return { header: this.#header!, body: this.#heartbeat(type, bytes, gossipAt, to) };
-  }
-
-  #heartbeat(type: "ping" | "pong" | "meet", bytes: Uint8Array, from: number, to: number): Body {
-    const gossip = this.#gossip.read(bytes, from, to);
-    return { type, gossip, extensions: this.#extensions };
   }
 
   #setHeader(rest: Omit<Header, "clusterOk" | "paused" | "forceAck">, bits: number): Header {
@@ -225,8 +197,8 @@ export class CompactReader {
       case "ping":
       case "pong":
       case "meet": {
-        const gossip = values.bytes();
-        return this.#heartbeat(type, gossip, 0, gossip.length);
+        const bytes = values.bytes();
+        return { type, gossip: this.#gossip.read(bytes, 0, bytes.length), extensions: this.#extensions };
       }
       case "publish":
       case "publishShard":

@@ -54,7 +54,7 @@ export interface Quorums {
   readonly shard?: InSyncList | undefined;
   /** The number of nodes that the shard quorum does without. */
   readonly missingCount?: number;
-  /** The nodes that need no further check by the voters. Earlier releases require this of every replica. */
+  /** The nodes that need no further check by the voters. They compare it with the replicas that they know. */
   readonly cleared?: InSyncList;
   /** True if some replica could still be elected under a list, unless the voters revoke it. */
   readonly needsRevocation?: boolean;
@@ -216,7 +216,7 @@ export function handleStatusReply(
     state.recovery?.set(sender.id, status);
     return confirmAbort(step, sender, status.askedAtMs);
   }
-  // An earlier release that takes this node for its master replies without a fence.
+  // A node that takes this node for its master is no sibling.
   if (header.master === myself.id || status.askedAtMs < state.siblingStatusesSinceMs) return;
   const previous = state.siblingStatuses.get(sender.id);
   if (previous?.untilEpoch === RELEASED && status.askedAtMs <= previous.askedAtMs) return;

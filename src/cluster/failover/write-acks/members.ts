@@ -26,8 +26,8 @@ export function membersOf(state: ClusterState, master: ClusterNode, sinceEpoch: 
  * none until it has announced its epoch. So a later epoch means later data, whatever the offsets are.
  */
 export function isAhead(a: LogPosition, b: LogPosition): boolean {
-  // Files of an earlier release have only an offset. It may even be of another shard, so it does not outweigh a
-  // replica that has stayed in sync under another replication ID.
+  // Files that were written without `cluster-write-acks` have only an offset. It may even be of another shard, so it
+  // does not outweigh a replica that has stayed in sync under another replication ID.
   const comparesOffsets = a.replId === b.replId || !(a.isInSync || b.isInSync);
   const isSameEpoch = a.epoch === b.epoch || (Math.min(a.epoch, b.epoch) < 0 && comparesOffsets);
   return isSameEpoch ? a.offset > b.offset : a.epoch > b.epoch;

@@ -92,7 +92,7 @@ export function isSlotmeshMessage({ moduleId }: ModuleMessage): boolean {
 export const requestStatus = (step: StepContext, node: ClusterNode, untilEpoch?: number): void =>
   sendToPeer(step, node, "statusRequest", `${step.nowMs}${untilEpoch === undefined ? "" : `/${untilEpoch}`}`);
 
-/** A candidate of an earlier release sets no bound. */
+/** A master sets no bound. */
 export function parseToken(token: string): Pick<ReplicaStatus, "askedAtMs" | "untilEpoch"> {
   const [askedAtMs, untilEpoch = ""] = token.split("/");
   return {
@@ -109,10 +109,7 @@ export function sendToPeer(step: StepContext, node: ClusterNode, kind: keyof typ
 
 export const NO_POSITION: LogPosition = { replId: "-", epoch: -1, offset: 0, isInSync: false };
 
-/**
- * The last number of a status. A restarted master of an earlier release yields to any replica that reports IN_SYNC,
- * so a replica that is complete only because of its files reports COMPLETE to a master.
- */
+/** The last number of a status. A replica that is complete only because of its files reports COMPLETE to its master. */
 const [INCOMPLETE, IN_SYNC, COMPLETE] = ["0", "1", "2"];
 
 /** Returns the position of this node's data. A recovering master has that of its files, even without a list. */
@@ -168,10 +165,9 @@ export function parseReplicaStatus(text: string): ReplicaStatus {
     text.split(" ");
   return {
     ...parseToken(token),
-    // Earlier releases report epoch 0 with their offset if they have no list.
-    ...(replId === NO_POSITION.replId
-      ? NO_POSITION
-      : { replId, epoch: Number(epoch), offset: Number(offset) }),
+    replId,
+    epoch: Number(epoch),
+    offset: Number(offset),
     isInSync: completeness === IN_SYNC,
     isComplete: completeness === IN_SYNC || completeness === COMPLETE,
     ...(writeId !== undefined && {

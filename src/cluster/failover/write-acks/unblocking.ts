@@ -13,7 +13,7 @@ import { membersOf } from "./members.ts";
 export function unblockShard(step: StepContext): void {
   const { state } = step;
   const { fence, myself, nodes, replication } = state;
-  // No epoch ends the fence of a candidate that runs an earlier release.
+  // No epoch ends an unbounded fence.
   const lost = [...(fence?.candidates ?? [])].filter(
     ([id, { untilEpoch }]) => untilEpoch !== Infinity && hasFailed(nodes.get(id) ?? myself),
   );

@@ -1,6 +1,6 @@
 // Copies the `entries-read` counters of consumer groups, from which a server computes a group's lag.
 //
-// slotmesh 0.5.0 and Redis 7.0 propagate XREADGROUP as XCLAIM, which leaves the counter unchanged. The copied counter may be
+// Redis 7.0 and the previous release of slotmesh propagate XREADGROUP as XCLAIM, which leaves the counter unchanged. The copied counter may be
 // ahead of the stream. That is harmless, because the later XCLAIM commands cause another copy.
 import { NodeReplyError } from "../../../client/errors.ts";
 import { bulkOf, fieldOf, itemsOf } from "../../../client/replies.ts";

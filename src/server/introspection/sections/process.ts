@@ -1,4 +1,5 @@
 // The INFO sections about the process.
+import { LEVEL_FIELD, PROTOCOL_LEVEL } from "../../../base/protocol-level.ts";
 import { fromUnicode } from "../../../base/byte-text.ts";
 import { BUILT_IN_MODULES, moduleFields } from "../../../commands/server/built-in-modules.ts";
 import type { Config } from "../../../config/config.ts";
@@ -43,6 +44,7 @@ export function processSections(
     return [
       ["redis_version", REDIS_VERSIONS[config.compatVersion]],
       ["slotmesh_version", VERSION],
+      [LEVEL_FIELD, PROTOCOL_LEVEL],
       ["redis_git_sha1", "00000000"],
       ["redis_git_dirty", 0],
       ["redis_build_id", "0"],

@@ -15,7 +15,7 @@ export interface ImportIndexingParts {
 
 /**
  * Returns about the number of keys that this node and its most advanced replica have yet to index, and asks the
- * replicas for new figures. Ignores a replica that is silent or reports no figure, such as one of an earlier release.
+ * replicas for new figures. Ignores a replica that is silent or reports no figure, as Redis does.
  * @param offset the end of the imported keys in the replication stream. Each byte that a replica lacks counts as a key.
  */
 export function measureImportWork({ master, state, waiters }: ImportIndexingParts, offset: number): number {

@@ -4,7 +4,7 @@ import type { Keys } from "../../../engine/keys.ts";
 import { pinnedSlotOf } from "../../../engine/pinned-slots.ts";
 
 export const cannotStoreText = (database: number): string =>
-  `slot ${pinnedSlotOf(database)} has pinned database ${database}, which the target cannot store. The target and its replicas need a current slotmesh with 'cluster-pinned-databases yes'`;
+  `slot ${pinnedSlotOf(database)} has pinned database ${database}, which the target cannot store. The target and its replicas need slotmesh with 'cluster-pinned-databases yes'`;
 
 /** @param highest the target's highest pinned database, or 0 */
 export function pinnedTargetObstacle(

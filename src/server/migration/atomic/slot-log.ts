@@ -12,7 +12,6 @@ export const SELECT_RECORD = `${CONTROL_RECORD_PREFIX}select `;
 
 /**
  * Follows the highest pinned database in the reply to BEGIN if the target and its replicas can store search indexes.
- * It is a fraction, because release 0.4.0 parses the rest of the reply as one number.
  */
 export const STORES_INDEXES = ".1";
 

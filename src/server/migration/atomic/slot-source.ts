@@ -297,7 +297,7 @@ export class SlotSource {
     const database = pinned.in(this.spec.slots).find(isLost);
     return database === undefined
       ? undefined
-      : `pinned database ${database} has search indexes, which the target cannot store. The target and its replicas need a current slotmesh with 'cluster-pinned-databases yes'`;
+      : `pinned database ${database} has search indexes, which the target cannot store. The target and its replicas need slotmesh with 'cluster-pinned-databases yes'`;
   }
 
   /** Sends the request after all buffered changes. */

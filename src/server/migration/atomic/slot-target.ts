@@ -18,7 +18,6 @@ import type { ClientConnection } from "../../connections/client.ts";
 import type { Clients } from "../../connections/clients.ts";
 import { createStreamClient } from "../../execution/stream-client.ts";
 import type { StoredCatalog } from "../../persistence/stored-catalog.ts";
-import { replicaWithoutIndexes } from "../../replication/pinned-replicas.ts";
 import type { Pauses } from "../../writes/pauses.ts";
 import type { ClusterAccess } from "./cluster-access.ts";
 import { type ImportIndexingParts, measureImportWork } from "./import-indexing.ts";
@@ -103,7 +102,7 @@ export class SlotTarget {
       },
       closed: () => this.handleEvent({ type: "closed", reason: "the source closed the connection" }),
     };
-    const mark = replicaWithoutIndexes(parts.master.replicas) === undefined ? STORES_INDEXES : "";
+    const mark = this.#canStorePinned ? STORES_INDEXES : "";
     this.#send(this.#databases.length === 0 ? "+OK" : `+OK ${pinned.highest}${mark}`);
   }
 

@@ -38,9 +38,8 @@ export class Alteration {
   }
 
   start(): void {
-    const { command, names, changesIn } = this.revision;
-    const type = command === "ft.alter" ? "prepareExtended" : "prepareRelease5";
-    const prepare = (done: OnQuorum): void => lookUp(this.parts, this.operation, type, names, done);
+    const { names, changesIn } = this.revision;
+    const prepare = (done: OnQuorum): void => lookUp(this.parts, this.operation, "prepare", names, done);
     this.#askAll(prepare, this.#unavailable, (bases, masters, isUnanimous) => {
       const tieBreaker = randomHex(8);
       const entries = changesIn(bases).map((definition) => bases.revised(definition, tieBreaker));

@@ -18,7 +18,7 @@ import { STATISTICS, statisticsFor, sumStatistics } from "../../../search/cluste
 import { TABLE } from "../../../search/cluster/tables.ts";
 import { NOTHING, RESULTS, STATS, TAGS } from "../../../search/cluster/words.ts";
 import { writeInfo } from "../../../search/definition/info.ts";
-import { type IndexDefinition, isExtended, needsRelease5 } from "../../../search/definition/model.ts";
+import type { IndexDefinition } from "../../../search/definition/model.ts";
 import { addStats, type IndexStats, NO_STATS } from "../../../search/definition/stats.ts";
 import { parseSearch } from "../../../search/query/parse.ts";
 import { INDEX_EXISTS, noSuchIndex, UNKNOWN_INDEX } from "../../../search/results/errors.ts";
@@ -197,10 +197,9 @@ export class Coordinator {
     resolve();
   }
 
-  /** Gathers the statistics first if they must be measured. While a master cannot use them, every shard uses its own. */
+  /** Gathers the statistics first if they must be measured. */
   #ask<Value>(operation: Operation, inquiry: Inquiry<Value>, statistics: Question["statistics"]): void {
-    const unknown = statistics && (() => this.#ask(operation, inquiry, undefined));
-    const common = { ...inquiry, question: { ...inquiry.question, statistics }, unknown };
+    const common = { ...inquiry, question: { ...inquiry.question, statistics } };
     if (statistics !== "measure") return new Gathering(this.parts, operation, common).beginRound();
     new Gathering(this.parts, operation, {
       ...common,
@@ -217,8 +216,8 @@ export class Coordinator {
       const counters = [newest, this.parts.catalog.get(name)].map((each) => (each?.version.counter ?? 0) + 1);
       const version = { counter: Math.max(nowMs(), ...counters), origin: randomHex(8) };
       const entry = { name, version, definition: parse() };
-      const needed = preparationOf(entry.definition);
-      if (type === "prepare" && needed !== type) return this.create(operation, name, parse, needed);
+      if (type === "prepare" && entry.definition.skipsInitialScan)
+        return this.create(operation, name, parse, "prepareSkip");
       if (type === "prepareSkip" && !areAllMasters(this.parts, masters)) throw SKIP_NEEDS_ALL_MASTERS;
       // The arbiter may have missed the last drop.
       const entries = [...known.entries(), entry];
@@ -293,12 +292,6 @@ export class Coordinator {
 const NO_SLOT_OWNER = new ReplyError("TRYAGAIN this node does not know any master with slots yet");
 
 const SKIP_NEEDS_ALL_MASTERS = new ReplyError("TRYAGAIN SKIPINITIALSCAN needs all masters with slots");
-
-function preparationOf(definition: IndexDefinition): Lookup {
-  if (definition.skipsInitialScan) return "prepareSkip";
-  if (needsRelease5(definition)) return "prepareRelease5";
-  return isExtended(definition) ? "prepareExtended" : "prepare";
-}
 
 const timeoutFor = (limitMs: number): number =>
   limitMs === 0 ? UNLIMITED_MS : Math.max(limitMs, RETRY_WINDOW_MS) + TRANSIT_MS;

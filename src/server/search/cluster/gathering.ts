@@ -13,13 +13,7 @@ import type { Codec } from "../../../search/cluster/words.ts";
 import { labelOf } from "../../peers/peers.ts";
 import { holdsNothing, outcomeOfAnswer } from "../../peers/slot-report.ts";
 import type { Operation } from "./operation.ts";
-import {
-  isUnknownOperation,
-  isUnknownOption,
-  OLDER_RELEASE,
-  type SearchPeers,
-  throwIfFinal,
-} from "./peers.ts";
+import { type SearchPeers, throwIfFinal } from "./peers.ts";
 
 export interface Inquiry<Value> {
   readonly entry: CatalogEntry;
@@ -30,8 +24,6 @@ export interface Inquiry<Value> {
   done(answers: readonly Answer<Value>[]): void;
   /** Called instead of `done` if a master has a newer definition, or a tombstone. */
   superseded(entry: CatalogEntry): void;
-  /** Called instead of `done` if a master's release does not know the question. Default: the operation fails. */
-  readonly unknown?: (() => void) | undefined;
 }
 
 interface GatheringParts {
@@ -77,8 +69,6 @@ export class Gathering<Value> {
     const { retries } = this.operation;
     const newest = newestOf(responses.flatMap(entriesOf).filter(({ name }) => name === entry.name));
     if (newest !== undefined && supersedes(newest, entry)) return this.inquiry.superseded(newest);
-    if (this.inquiry.unknown !== undefined && responses.some(isUnknownOperation))
-      return this.inquiry.unknown();
 
     const coverage = this.#coverage;
     const answerCount = coverage.answers.length;
@@ -115,8 +105,7 @@ export class Gathering<Value> {
     );
   }
 
-  #outcomeOf(node: ClusterNode, received: Response, receivedAtMs: number): Outcome<Value> {
-    const response = isUnknownOperation(received) || isUnknownOption(received) ? OLDER_RELEASE : received;
+  #outcomeOf(node: ClusterNode, response: Response, receivedAtMs: number): Outcome<Value> {
     throwIfFinal(node, response);
     switch (response.type) {
       case "answer":

@@ -61,7 +61,6 @@ export function createClusterSearch(
   const { blockedClients } = lower.pubsub;
   const { scripting } = lower.execution;
   const { access, aggregations, cursors, indexes, maintenance, search } = local;
-  const { master } = lower.replication.replication;
   const { state } = cluster;
 
   const shared = new SharedCatalog({
@@ -71,7 +70,6 @@ export function createClusterSearch(
     frame,
     gates,
     maintenance,
-    master,
     pauses,
     scripting,
   });

@@ -1,7 +1,6 @@
 // The connections that carry the messages of search.
 import type { Failure } from "../../../catalog/messages.ts";
 import type { ClusterNode } from "../../../cluster/node.ts";
-import { MALFORMED } from "../../../cluster/shard-queries/word-reader.ts";
 import { ReplyError } from "../../../resp/errors.ts";
 import {
   parseResponse,
@@ -24,23 +23,10 @@ export const SEARCH_PROTOCOL: Protocol<Request, Response> = {
   parse: parseResponse,
   unsupported: {
     type: "refused",
-    text: "does not support search across a cluster: every master must be a slotmesh node of a release that has it",
+    text: "does not support search across a cluster: every master must be a slotmesh node",
   },
   denied,
 };
-
-export const OLDER_RELEASE: Failure = {
-  type: "refused",
-  text: "runs an earlier release of slotmesh, which lacks this command or option: upgrade every master",
-};
-
-/** Release 0.2.0 takes a request that it does not know for a malformed one. */
-export const isUnknownOperation = (response: Response): boolean =>
-  response.type === "unavailable" && response.text.endsWith(MALFORMED.message);
-
-/** The coordinator has parsed the same words, so a shard that refuses a feature is older. */
-export const isUnknownOption = (response: Response): boolean =>
-  response.type === "failed" && /^ERR .* is not supported in FT\.[A-Z]+$/.test(response.text);
 
 /** A deletion blocks its connection until it has ended, which would delay every search. */
 export const isDeletion = (request: Request): boolean =>

@@ -9,7 +9,7 @@ import { Catalog, type CatalogEntry } from "../../../search/catalog.ts";
 import { entriesOf, type Lookup, type Request, type Response } from "../../../search/cluster/messages.ts";
 import { labelOf } from "../../peers/peers.ts";
 import type { Operation } from "./operation.ts";
-import { isUnknownOperation, OLDER_RELEASE, type SearchPeers, throwIfFinal } from "./peers.ts";
+import { type SearchPeers, throwIfFinal } from "./peers.ts";
 
 /** A master that takes longer counts as unreachable, and receives the change later. */
 const TIMEOUT_MS = 3000;
@@ -25,8 +25,7 @@ export type OnQuorum = (newest: Catalog, responders: readonly ClusterNode[], isU
 export function askQuorum(parts: QuorumParts, operation: Operation, request: Request, done: OnQuorum): void {
   const masters = activeMasters(parts.state);
   const onResponses = (responses: readonly Response[]): void => {
-    for (const [i, response] of responses.entries())
-      throwIfFinal(masters[i]!, isUnknownOperation(response) ? OLDER_RELEASE : response);
+    for (const [i, response] of responses.entries()) throwIfFinal(masters[i]!, response);
     const responders = masters.filter((_, i) => responses[i]!.type === "entries");
     // The shards are counted now, because a master that was asked may have been replaced since.
     if (

@@ -9,8 +9,6 @@ import { adoptEntries, pruneTombstones, summaryOf, tombstoneOf } from "../../../
 import type { Conditions } from "../../base/conditions.ts";
 import { type Gates, NEEDS_DISK, NEEDS_WRITABLE, NEEDS_WRITES_UNPAUSED } from "../../base/gates.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
-import type { ReplicationMaster } from "../../replication/master.ts";
-import { requireCurrentReplicas } from "../../replication/pinned-replicas.ts";
 import type { ExecutionFrame } from "../../writes/frame.ts";
 import type { Pauses } from "../../writes/pauses.ts";
 import type { IndexMaintenance } from "../maintenance.ts";
@@ -33,7 +31,6 @@ interface SharedCatalogParts {
   readonly frame: ExecutionFrame;
   readonly gates: Gates;
   readonly maintenance: IndexMaintenance;
-  readonly master: Pick<ReplicationMaster, "replicas">;
   readonly pauses: Pauses;
   readonly scripting: { readonly busy: unknown };
 }
@@ -84,11 +81,7 @@ export class SharedCatalog {
     switch (request.type) {
       case "read":
       case "prepare":
-      case "prepareExtended":
-      case "prepareRelease5":
       case "prepareSkip":
-        if (request.type === "prepareRelease5" || request.type === "prepareSkip")
-          requireCurrentReplicas(this.parts.master.replicas);
         if (request.type === "prepareSkip") this.#expectSkip(request.name);
         return {
           type: "entries",

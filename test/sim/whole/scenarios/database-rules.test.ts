@@ -70,26 +70,23 @@ scenario("tracking is confined even if the proxy's own user is restricted", asyn
   expect(client.pushes).toEqual([["invalidate", ["own"]]]);
 });
 
-const CANNOT_CONFINE = /^-NOPERM the database's owner cannot enforce/;
+const readThrough = async (proxy: ProxyServer): Promise<unknown> =>
+  (await proxy.connect(2)).must("GET", "own");
 
-scenario("an owner of release 0.4.0 serves no confined client", async (sim) => {
-  // That release lacks SLOTMESH-LINK. It accepts any rules from a restricted proxy, and ignores them.
+scenario("an owner below protocol level 1 serves no client", async (sim) => {
+  // Such a node lacks SLOTMESH-LINK.
   const declare = spyOn(BoundPipelines.prototype, "declare").mockImplementation(() => {
     throw new ReplyError("ERR Unrecognized option");
   });
   sim.cleanups.push(() => declare.mockRestore());
   const { proxy } = await startBoth(sim, usersWith("db=2"));
-  expect(await (await logIn(proxy)).call("FT._LIST")).toMatch(CANNOT_CONFINE);
-  const tracking = await proxy.connect(2, 3);
-  expect(await run(tracking, "CLIENT TRACKING ON BCAST, AUTH shop x")).toEqual(["OK", "OK"]);
-  expect(await tracking.call("GET", "own")).toBe("-NOREPLY");
+  await expect(readThrough(proxy)).rejects.toThrow("too old for a rolling upgrade");
 });
 
-scenario("a proxy that may not pass on the rules serves no confined client", async (sim) => {
+scenario("a proxy that may not bind a connection serves no client", async (sim) => {
   const { owner, proxy } = await startBoth(sim, usersWith("db=2"));
   await owner.must("ACL", "SETUSER", "default", "-client|setinfo");
-  expect(await (await logIn(proxy)).call("GET", "own")).toMatch(CANNOT_CONFINE);
-  expect(await (await proxy.connect(2)).call("GET", "own")).toBeNull();
+  await expect(readThrough(proxy)).rejects.toThrow("add +client|setinfo");
 });
 
 scenario("the proxy lets only a user who may read all keys select time series by labels", async (sim) => {

@@ -1,6 +1,5 @@
 // Scenarios that decide whether and when a replica replaces its master. No acknowledged key may be lost.
 import { expect, spyOn } from "bun:test";
-import { JSON_TYPE } from "../../../../src/rdb/module-types.ts";
 import type { Simulation } from "../../io/simulation.ts";
 import { type Cluster, NODE_TIMEOUT_MS } from "../cluster.ts";
 import { isError, NO_REPLY } from "../connection.ts";
@@ -83,15 +82,14 @@ scenario(
 const DISABLERS: Readonly<Record<string, (replica: Server, master: Server) => unknown>> = {
   "is dead": (replica) => replica.kill(),
   refuses: (replica, master) => {
-    // Without invitations, both replicas behave like those of an earlier release, and get the command.
+    // Without invitations, both replicas get the command.
     spyOn(master.node!.cluster!, "ask").mockReturnValue({ status: "OK" });
     return replica.must("CONFIG", "SET", "requirepass", "unknown");
   },
   "may lack a type of the data": async (replica, master) => {
     await master.must("JSON.SET", "doc", "$", "{}");
-    master.node!.replication.master.replicas.find(
-      ({ member }) => member?.id === replica.id,
-    )!.unconfirmedTypes = [JSON_TYPE];
+    master.node!.replication.master.replicas.find(({ member }) => member?.id === replica.id)!.protocolLevel =
+      undefined;
   },
   "is paused": (replica) => (replica.process!.isPaused = true),
 };

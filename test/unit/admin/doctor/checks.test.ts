@@ -680,6 +680,6 @@ test("the remedy for an evictable database starts with the nodes that lack the d
   };
   expect(remedyOf({})).toMatch(/^Exempt .* maxmemory-exempt-databases "1 2"$/);
   expect(remedyOf({ "b:1": { settings: { "maxmemory-exempt-databases": undefined } } })).toStartWith(
-    "First upgrade b:1 ",
+    "First replace b:1 ",
   );
 });

@@ -269,35 +269,6 @@ describe("the check that lets only flat arrays reach msgpackr rejects", () => {
   });
 });
 
-test("a brief heartbeat from an older release is decoded", () => {
-  const ends = new LinkPair().negotiate();
-  ends.send(ends.caller, heartbeat("ping"));
-  const pongWithOffset = [COMPACT, 0, 0, 0, 8, 0x18, 0, 0, 0, 0, 1, 0, 2];
-  expect(feed(ends.called.frames, Uint8Array.from(pongWithOffset)).messages).toMatchObject([
-    { header: { ...HEADER, offset: 65_538 }, body: { type: "pong", gossip: [] } },
-  ]);
-});
-
-test("a brief heartbeat (the short form without a MessagePack array) with arbitrary content is either decoded or reported as malformed", async () => {
-  let taken = 0;
-  const node = fc.tuple(fc.constant(0), fc.nat(12), fc.nat(70), fc.uint8Array({ maxLength: 2 }));
-  const bytes = fc
-    .array(node, { maxLength: 3 })
-    .map((nodes) => nodes.flatMap(([a, b, c, rest]) => [a, b, c, ...rest]));
-  await fc.assert(
-    fc.property(fc.nat(127), fc.oneof(bytes, fc.array(fc.nat(255), { maxLength: 60 })), (first, rest) => {
-      const ends = new LinkPair().negotiate();
-      ends.send(ends.caller, heartbeat("ping", gossipOf(9)));
-      const head = [COMPACT, 0, 0, 0, rest.length + 1, first];
-      const { messages, malformed } = feed(ends.called.frames, Uint8Array.from([...head, ...rest]));
-      expect(messages.length).toBe(malformed === undefined ? 1 : 0);
-      if (malformed === undefined) taken++;
-    }),
-    { numRuns: repetitions(1000, 3000) },
-  );
-  expect(taken).toBeGreaterThan(20);
-});
-
 test("an array with arbitrary values is either decoded or reported as malformed", async () => {
   const value = fc.oneof(
     fc.integer({ min: -9, max: 130 }),

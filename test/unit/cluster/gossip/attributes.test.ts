@@ -15,12 +15,23 @@ test.each<[string, Extensions, number, unknown]>([
   ["Redis 7.0", {}, 0, undefined],
   ["Redis 8", { attributes: { shardId: SHARD_ID } }, 0, { shardId }],
   ["Valkey", {}, FLAG_LIGHT_HEADER, { ...clientAttributes, shardId }],
-  ["slotmesh", { readsCompact: true }, 0, clientAttributes],
+  ["slotmesh", { readsCompact: true }, 0, { ...clientAttributes, protocolLevel: 2 }],
 ])("%s is sent only the attributes that it needs and knows", (_, extensions, flags, expected) => {
   const node = new ScriptedNode(THREE_MASTERS, { clientAttributes });
   const effects = node.receive(B, { type: "ping", gossip: [], extensions }, { flags: FLAG_MASTER | flags });
   const { body } = effects.findLast((effect) => effect.type === "send")!.message;
   expect<unknown>("gossip" in body && body.extensions.attributes).toEqual(expected);
+});
+
+test("a peer has the protocol level of its last heartbeat, and level 1 without one", () => {
+  const node = new ScriptedNode(THREE_MASTERS);
+  const levels = [{ protocolLevel: 300 }, {}].map((attributes) => {
+    const encoded = encodeExtensions({ attributes, readsCompact: true });
+    const extensions = decodeExtensions(Buffer.concat(encoded), encoded.length)!;
+    node.receive(B, { type: "ping", gossip: [], extensions });
+    return node.state.nodes.get(B)!.protocolLevel;
+  });
+  expect(levels).toEqual([300, 1]);
 });
 
 test("every PONG of a replica to Redis 8 has a shard ID", () => {

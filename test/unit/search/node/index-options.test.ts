@@ -1,6 +1,5 @@
 // The options of FT.CREATE that save memory in RediSearch.
 import { describe, expect, test } from "bun:test";
-import { needsRelease5 } from "../../../../src/search/definition/model.ts";
 import { parseDefinition, validated } from "../../../../src/search/definition/parse.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import type { Plain } from "../../../support/resp.ts";
@@ -8,14 +7,10 @@ import { searchNode, valueIn } from "../../../support/search/bare-node.ts";
 
 const scope = fileScope();
 
-test.each(["PAYLOAD_FIELD p", "NOOFFSETS", "NOFIELDS", "NOFREQS"])(
-  "%s is stored, and kept from 0.4.0",
-  (option) => {
-    const definition = parseDefinition(`i ${option} SCHEMA t TEXT`.split(" "));
-    expect(validated(definition)).toEqual(definition);
-    expect(needsRelease5(definition)).toBe(true);
-  },
-);
+test.each(["PAYLOAD_FIELD p", "NOOFFSETS", "NOFIELDS", "NOFREQS"])("%s is stored", (option) => {
+  const definition = parseDefinition(`i ${option} SCHEMA t TEXT`.split(" "));
+  expect(validated(definition)).toEqual(definition);
+});
 
 describe("storage options", () => {
   function node(option: string) {
@@ -58,11 +53,10 @@ describe("SVS-VAMANA", () => {
   };
   const OPTIONS = "COMPRESSION leanvec4x8 REDUCE 1 SEARCH_WINDOW_SIZE 40";
 
-  test("is stored with its parameters, and kept from 0.4.0", () => {
+  test("is stored with its parameters", () => {
     const definition = parseDefinition(words(OPTIONS).split(" "));
     expect(definition.fields).toMatchObject([{ algorithm: "HNSW", efRuntime: 40 }]);
     expect(validated(definition)).toEqual(definition);
-    expect(needsRelease5(definition)).toBe(true);
   });
 
   test("finds neighbours, and accepts its hints", () => {

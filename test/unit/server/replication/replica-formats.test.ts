@@ -2,7 +2,6 @@
 import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { formatReplicaIdentity, MEMBER_CAPABILITY } from "../../../../src/replication/in-sync-replicas.ts";
 import type { Node } from "../../../../src/server/node.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { eventually } from "../../../support/eventually.ts";
@@ -14,8 +13,7 @@ const UNIDENTIFIED = "capa psync2";
 const REDIS_8 = "capa rdb-channel-repl";
 const VALKEY_8 = "version 8.0.1";
 const VALKEY_9 = "version 9.1.0";
-const SLOTMESH = "capa slotmesh-rdb-14 version 9.0.0";
-const OLD_SLOTMESH = `capa ${MEMBER_CAPABILITY}${formatReplicaIdentity("a".repeat(40), "b".repeat(8))}`;
+const SLOTMESH = "capa slotmesh-aliases capa slotmesh-rdb-14 version 9.0.0";
 
 function run(node: Node, ...requests: string[]): Node {
   for (const request of requests) expect(new Peer(node).ask(...request.split(" "))).not.toStartWith("-");
@@ -44,15 +42,7 @@ const headersFor = (node: Node, ...announcements: string[]): Promise<string[]> =
   Promise.all(announcements.map((each) => headerOf(requestSync(node, each))));
 
 test("every replica gets version 10 while the data fits", async () => {
-  const headers = await headersFor(
-    masterAfter(),
-    UNIDENTIFIED,
-    REDIS_8,
-    VALKEY_8,
-    VALKEY_9,
-    SLOTMESH,
-    OLD_SLOTMESH,
-  );
+  const headers = await headersFor(masterAfter(), UNIDENTIFIED, REDIS_8, VALKEY_8, VALKEY_9, SLOTMESH);
   expect(new Set(headers)).toEqual(new Set(["REDIS0010"]));
 });
 
@@ -78,20 +68,34 @@ test("an expiry that is set during the transfer is not in the RDB", async () => 
   expect(replica.peek()).toContain("\x10\x01h");
 });
 
-test.each([VALKEY_8, OLD_SLOTMESH])(
-  "a replica with '%s' is refused while a field has an expiry",
-  async (announcement) => {
-    const node = masterAfter(EXPIRE_FIELD);
-    expect(requestSync(node, announcement).peek()).toStartWith(
-      "-NOMASTERLINK Can't SYNC: the data has expiring hash fields",
-    );
-    expect(new Peer(node).ask("INFO", "stats")).toContain("sync_full:0");
+test.each([VALKEY_8])("a replica with '%s' is refused while a field has an expiry", async (announcement) => {
+  const node = masterAfter(EXPIRE_FIELD);
+  expect(requestSync(node, announcement).peek()).toStartWith(
+    "-NOMASTERLINK Can't SYNC: the data has expiring hash fields",
+  );
+  expect(new Peer(node).ask("INFO", "stats")).toContain("sync_full:0");
+  expect(readFileSync(join(node.directory, "node.log"), "utf8")).toContain(
+    "Refusing a full sync with replica 127.0.0.1:7001",
+  );
+  expect(await headersFor(run(node, "DEL h"), announcement)).toEqual(["REDIS0010"]);
+});
+
+test.each(["capa slotmesh-rdb-14 capa slotmesh-json-bloom", "capa slotmesh:0"])(
+  "a replica below protocol level 1 is refused: %s",
+  (announcement) => {
+    const node = masterAfter();
+    expect(requestSync(node, announcement).peek()).toMatch(/^-NOMASTERLINK .* too old for a rolling upgrade/);
     expect(readFileSync(join(node.directory, "node.log"), "utf8")).toContain(
-      "Refusing a full sync with replica 127.0.0.1:7001",
+      "Refusing replica 127.0.0.1:7001",
     );
-    expect(await headersFor(run(node, "DEL h"), announcement)).toEqual(["REDIS0010"]);
   },
 );
+
+test("the master announces its protocol level to a replica that announces one", () => {
+  expect(new Peer(masterAfter()).ask("REPLCONF", "capa", "slotmesh-level:9")).toBe(
+    "+OK slotmesh-level:2\r\n",
+  );
+});
 
 test("a waiting replica is closed if the data stops fitting its version", async () => {
   const node = masterAfter("CONFIG SET repl-diskless-sync-delay 1000");

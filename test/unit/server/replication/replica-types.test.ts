@@ -15,7 +15,6 @@ import { encodeRequest } from "../../../support/resp.ts";
 
 const scope = fileScope();
 const REDIS = "capa rdb-channel-repl";
-const EARLIER_SLOTMESH = "capa slotmesh-rdb-14";
 const SLOTMESH = CAPABILITY_ARGUMENTS.join(" ");
 
 function run(node: Node, ...requests: string[]): Node {
@@ -56,35 +55,17 @@ test("a full sync names each unconfirmed replica once per type, also if it recon
   const node = masterAfter("JSON.SET doc $ 1");
   (await attach(node, REDIS)).close();
   await attach(node, REDIS);
-  await attach(node, EARLIER_SLOTMESH, 7002);
+  await attach(node, REDIS, 7002);
   await attach(node, SLOTMESH, 7003);
   await receiveRdb(node, "rdb-only 1", 7004);
   node.replication.master.tick();
   expect(warningsOf(node)).toEqual([
     "Replica 127.0.0.1:7001 may be unable to store JSON documents (ReJSON-RL)",
-    "Replica 127.0.0.1:7002 runs an earlier release of slotmesh, which cannot store JSON documents (ReJSON-RL)",
+    "Replica 127.0.0.1:7002 may be unable to store JSON documents (ReJSON-RL)",
   ]);
   await attach(node, SLOTMESH, 7002);
   expect(new Peer(node).ask("INFO", "replication")).toContain(
     "module_types_in_use:ReJSON-RL\r\nmodule_types_unconfirmed_replicas:127.0.0.1:7001\r\n",
-  );
-});
-
-test("a replica that announces only JSON and Bloom filters is in doubt for the newer types", async () => {
-  const node = masterAfter("JSON.SET doc $ 1");
-  await attach(node, `${EARLIER_SLOTMESH} capa slotmesh-json-bloom`);
-  await attach(node, SLOTMESH, 7002);
-  const { master } = node.replication;
-  const doubts = (): boolean[] => master.replicas.map((link) => master.types.mayLack(link));
-  master.tick();
-  expect([warningsOf(node), doubts()]).toEqual([[], [false, false]]);
-  run(node, "TS.ADD series 1 1", "CMS.INITBYDIM sketch 10 2");
-  master.tick();
-  expect(doubts()).toEqual([true, false]);
-  expect(warningsOf(node)).toEqual(
-    ["time series (TSDB-TYPE)", "count-min sketches (CMSk-TYPE)"].map(
-      (types) => `Replica 127.0.0.1:7001 runs an earlier release of slotmesh, which cannot store ${types}`,
-    ),
   );
 });
 
@@ -227,19 +208,4 @@ test("a replica runs a sketch command that is too slow for its own clients", () 
   expect(new Peer(node).ask(...request.split(" "))).toContain("too many items");
   expect(stopOf(node, request)).toBeUndefined();
   expect(new Peer(node).must("TOPK.COUNT", "top", "a")).toContain(":6000");
-});
-
-test("a single server names a replica of release 0.4.0 once a database other than 0 has an index", async () => {
-  const node = bareNode(scope, { save: "", "repl-diskless-sync-delay": "0", "cluster-enabled": "no" });
-  await attach(node, EARLIER_SLOTMESH);
-  await attach(node, SLOTMESH, 7002);
-  const client = new Peer(node);
-  const namedAfterCreating = (database: number): string[] => {
-    client.must("SELECT", database);
-    client.must("FT.CREATE", "i", "SCHEMA", "t", "TEXT");
-    node.replication.master.tick();
-    return logOf(node).match(/\S+(?= may differ: .* loses the search indexes)/g) ?? [];
-  };
-  expect(namedAfterCreating(0)).toEqual([]);
-  expect(namedAfterCreating(3)).toEqual(["127.0.0.1:7001"]);
 });

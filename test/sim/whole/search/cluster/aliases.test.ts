@@ -187,16 +187,10 @@ for (const drop of ["FT.DROPINDEX i", "FT.DROPINDEX live", "FLUSHALL"])
     await expectEverywhere(cluster, expect.stringMatching(/^-live: no such index/));
   });
 
-scenario("nothing changes while a master is down, or a replica runs an earlier release", async (sim) => {
+scenario("nothing changes while a master is down", async (sim) => {
   const cluster = await startWithIndex(sim, { replicas: 1, directives: { "cluster-node-timeout": 60_000 } });
   const [absent, master, other] = mastersOf(cluster);
   const lines = ["FT.ALIASADD live i", "FT.SYNUPDATE i g x", "FT.CREATE j SKIPINITIALSCAN SCHEMA n NUMERIC"];
-  const [link] = other.node!.replication.master.replicas;
-  link!.readsIndexOptions = false;
-  for (const line of [...lines, create(0)])
-    expect(await attempt(master, line)).toMatch(/^-NOREPLICAS .* runs an earlier release/);
-  await run(master, "FT.ALTER i SCHEMA ADD t TAG");
-  link!.readsIndexOptions = true;
   absent.kill();
   for (const line of lines)
     expect(await attempt(master, line)).toMatch(/^-TRYAGAIN .* needs all masters with slots$/);

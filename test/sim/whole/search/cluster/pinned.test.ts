@@ -49,9 +49,10 @@ async function failOver(bed: Testbed, master: string, replica: string): Promise<
   await bed.until(() => bed.ownerOf(SLOT) === replica && bed.state(replica).ok, 20_000);
 }
 
-/** Makes a master see its replicas as release 0.4.0. */
-function ageReplicas(bed: Testbed, name: string): void {
-  for (const link of bed.server(name).node!.replication.master.replicas) link.storesPinnedIndexes = false;
+/** Makes a master see its replicas as Redis. */
+function unpinReplicas(bed: Testbed, name: string): void {
+  for (const link of bed.server(name).node!.replication.master.replicas) link.pinnedDatabases = 0;
+  bed.server(name).node!.replication.master.onPinningChanged();
 }
 
 bedScenario(
@@ -291,22 +292,19 @@ bedScenario("a TEMPORARY index expires on the new owner", pinned([0, 1, 0]), asy
   await bed.until(() => bed.server("r1a").node!.keys.databases.size(1) === 1, 1000);
 });
 
-bedScenario("a shard with a replica of release 0.4.0 gets no index", pinned([0, 1, 0]), async (bed) => {
-  ageReplicas(bed, "m1");
-  expect(await ask(await select(bed, "m1", 2), CREATE)).toMatch(
-    /^-NOREPLICAS .* cannot store the search indexes/,
-  );
-  const cause = /pinned database 1 has search indexes, which the target cannot store/;
-  const migration = await startStreaming(bed);
-  const source = await withIndex(bed, 1);
-  expect((await migration.result()).message).toMatch(cause);
-  expect(await bed.call("m0", `CLUSTER MIGRATESLOTS SLOTSRANGE ${SLOT} ${SLOT} NODE $m1`)).toMatch(cause);
-  await untilOnlyOn(bed, "m0");
-  const replica = bed.server("m0").connect();
-  await replica.must("REPLCONF", "listening-port", 7000, "capa", "slotmesh-pinned-15");
-  expect(await replica.call("PSYNC", "?", -1)).toMatch(
-    "cannot store the search indexes of pinned database 1",
-  );
-  await source.must("FT.DROPINDEX", "i");
-  await moveDatabase(bed, "m0", "m1");
-});
+bedScenario(
+  "a shard with a replica that lacks pinned databases gets no index",
+  pinned([0, 1, 0]),
+  async (bed) => {
+    unpinReplicas(bed, "m1");
+    expect(await ask(await select(bed, "m1", 2), CREATE)).toMatch(
+      /^-NOREPLICAS .* cannot store pinned databases/,
+    );
+    await withIndex(bed, 1);
+    await expect(moveDatabase(bed, "m0", "m1")).rejects.toThrow("pinned database 1");
+    await untilOnlyOn(bed, "m0");
+    const replica = bed.server("m0").connect();
+    await replica.must("REPLCONF", "listening-port", 7000);
+    expect(await replica.call("PSYNC", "?", -1)).toMatch("cannot store pinned database 1");
+  },
+);

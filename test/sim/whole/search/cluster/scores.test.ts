@@ -1,9 +1,7 @@
 // A cluster gives exactly the scores and the order of a single server.
 import { expect, spyOn } from "bun:test";
-import { MALFORMED } from "../../../../../src/cluster/shard-queries/word-reader.ts";
 import { SCORERS } from "../../../../../src/engine/search/model.ts";
 import { STATISTICS } from "../../../../../src/search/cluster/statistics.ts";
-import { PeerRequests, writeResponse } from "../../../../../src/server/search/cluster/peer-requests.ts";
 import { Indexes } from "../../../../../src/server/search/indexes.ts";
 import type { Argument, Plain } from "../../../../support/resp.ts";
 import { valueIn } from "../../../../support/search/bare-node.ts";
@@ -208,26 +206,4 @@ scenario("only a query whose scores depend on statistics takes a second round", 
   expect((await uses()) - afterInfo).toBe(2 * (afterInfo - before));
   // No shard scans its documents.
   expect(statistics.mock.calls.map(([, , , { slots }]) => slots)).toEqual([undefined, undefined, undefined]);
-});
-
-scenario("beside a master of release 0.4.0, searches work and new options fail", async (sim) => {
-  const { cluster } = await prepare(sim);
-  const [master, older] = mastersOf(cluster);
-  const total = ((await run(master, "FT.SEARCH i tea")) as Plain[])[0];
-  const { serve } = PeerRequests.prototype;
-  using _ = spyOn(PeerRequests.prototype, "serve").mockImplementation(function (
-    this: PeerRequests,
-    client,
-    words,
-    reply,
-  ) {
-    const [, to, type, operation] = words;
-    if (to !== older.id || type !== "query") return serve.call(this, client, words, reply);
-    if (operation === "measure" || operation === "statistics") throw MALFORMED;
-    if (!words.includes("SLOP")) return serve.call(this, client, words, reply);
-    writeResponse(reply, { type: "failed", text: "ERR SLOP is not supported in FT.SEARCH" }, "");
-  });
-  expect(((await run(master, "FT.SEARCH i tea WITHSCORES")) as Plain[])[0]).toBe(total);
-  expect(((await run(master, "FT.SEARCH i *")) as Plain[])[0]).toBe(90);
-  expect(await master.call("FT.SEARCH", "i", "tea cup", "SLOP", 1)).toContain("runs an earlier release");
 });
