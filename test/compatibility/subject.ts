@@ -1,11 +1,9 @@
 // Starts slotmesh with its default settings, as the owner of stored data would.
 import { equal } from "node:assert/strict";
-import { copyFileSync, mkdirSync, symlinkSync } from "node:fs";
-import { basename, join } from "node:path";
 import type { Scope } from "../support/cleanup.ts";
 import { freePortRun } from "../support/ports.ts";
 import { type Child, run, spawn, type SpawnOptions } from "../support/process.ts";
-import { type Flags, MAIN, ROOT, type Server, start, type StartOptions } from "../support/servers.ts";
+import { type Flags, MAIN, type Server, start, type StartOptions } from "../support/servers.ts";
 import { tempDir } from "../support/temp.ts";
 
 const SLOTMESH = [process.execPath, MAIN];
@@ -50,13 +48,4 @@ export async function startSupervisor(scope: Scope, firstPort: number, args: Wor
 export async function consecutivePorts(count: number): Promise<readonly [number, ...number[]]> {
   const first = await freePortRun(count);
   return [first, ...Array.from({ length: count - 1 }, (_, i) => first + 1 + i)];
-}
-
-/** Runs a program in an empty project where `slotmesh` resolves to the checkout. */
-export function runProgram(scope: Scope, runtime: string, file: string, args: Words): ReturnType<typeof run> {
-  const cwd = tempDir(scope);
-  mkdirSync(join(cwd, "node_modules"));
-  symlinkSync(ROOT, join(cwd, "node_modules/slotmesh"));
-  copyFileSync(file, join(cwd, basename(file)));
-  return run([runtime, basename(file), ...args.map(String)], { cwd }, 110_000);
 }

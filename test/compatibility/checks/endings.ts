@@ -2,6 +2,7 @@
 // shutdown, or by SIGKILL.
 import { describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
+import { openServer } from "../../../src/embed/index.ts";
 import type { Scope } from "../../support/cleanup.ts";
 import { must } from "../../support/client.ts";
 import { untilAgreed } from "../../support/cluster.ts";
@@ -10,7 +11,7 @@ import { eventually } from "../../support/eventually.ts";
 import { freePort, freePorts } from "../../support/ports.ts";
 import type { Server } from "../../support/servers.ts";
 import { type Release, restore, storedIdentity } from "../stored.ts";
-import { runProgram, START_MS, startNode } from "../subject.ts";
+import { START_MS, startNode } from "../subject.ts";
 
 const ACKED_FLAGS = { "cluster-write-acks": 1, appendonly: "yes", appendfsync: "always", save: "" };
 
@@ -56,8 +57,9 @@ export function checkEndings(scope: Scope, release: Release): void {
       const dir = restore(scope, release, `opened/${ending}`, [await freePort()]);
       const { url } = JSON.parse(readFileSync(`${dir}/open-server.json`, "utf8")) as { url: string };
       for (const runs of [2, 3]) {
-        const ended = await runProgram(scope, "node", `${import.meta.dir}/../opened.mjs`, [dir]);
-        expect(ended, ended.output).toMatchObject({ code: 0, stdout: `${runs} ${url}\n` });
+        const config = { maxmemory: "64mb", "maxmemory-exempt-databases": "1 2" };
+        await using server = await openServer({ dir, config, timeoutMs: START_MS });
+        expect([await server.command("INCR", "runs"), server.url]).toEqual([runs, url]);
       }
     });
   });
