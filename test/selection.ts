@@ -1,6 +1,6 @@
 // The tests of `bun run test`. They cover every part of the product in a few minutes, and need only Node and npm:
 // no root, no download, and no idle machine. A test that needs another program must skip itself without it.
-// `bun run test rest` runs all other tests. Paths are relative to test/, and `bun run check` verifies that they exist.
+// `bun run test all` adds all other tests. Paths are relative to test/, and `bun run check` verifies that they exist.
 
 /** Files, and folders with a final slash. A new file in one of these folders joins the selection. */
 export const SELECTED: readonly string[] = [

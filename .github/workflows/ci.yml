@@ -30,11 +30,9 @@ jobs:
       matrix:
         # Together, these arguments of .ci/run cover every test once.
         part:
-          - quick
-          - rest unit sim
-          - rest conformance no-tricks compatibility
-          - rest e2e --shard=1/2
-          - rest e2e --shard=2/2
+          - check unit sim
+          - conformance no-tricks compatibility
+          - e2e
     steps:
       - uses: actions/checkout@v6
         with:

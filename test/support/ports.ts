@@ -16,22 +16,16 @@ const LOWEST = 10_240;
  * bus port.
  */
 const COUNT = BUS_OFFSET;
-/** run.ts runs two `bun test` commands (lanes) concurrently, each with up to four workers. */
-const RANGES_PER_LANE = 4;
-const RANGE_COUNT = COUNT / (2 * RANGES_PER_LANE);
+/** The most test processes that run.ts runs at once. */
+export const MAX_WORKERS = 8;
+const RANGE_COUNT = COUNT / MAX_WORKERS;
 
-const [FIRST, LAST] = rangeOf(
-  process.env["BUN_TEST_WORKER_ID"],
-  Number(process.env["SLOTMESH_TEST_LANE"] ?? 0),
-);
+const [FIRST, LAST] = rangeOf(process.env["SLOTMESH_TEST_WORKER"]);
 
-/**
- * Returns the port range of a `bun test --parallel` worker. Workers are numbered from 1. Without a worker ID,
- * returns the whole range.
- */
-export function rangeOf(worker: string | undefined, lane = 0): readonly [first: number, last: number] {
-  if (worker === undefined) return [LOWEST, LOWEST + COUNT - 1];
-  const first = LOWEST + (lane * RANGES_PER_LANE + ((Number(worker) - 1) % RANGES_PER_LANE)) * RANGE_COUNT;
+/** Returns the port range of one of the runner's workers, which are numbered from 0. Without a number, returns all ports. */
+export function rangeOf(worker: string | undefined): readonly [first: number, last: number] {
+  if (!worker) return [LOWEST, LOWEST + COUNT - 1];
+  const first = LOWEST + Number(worker) * RANGE_COUNT;
   return [first, first + RANGE_COUNT - 1];
 }
 

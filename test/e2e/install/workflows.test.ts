@@ -31,15 +31,9 @@ test.skipIf(!existsSync(ACTIONLINT))("the workflows pass actionlint", async () =
 
 test("the jobs of ci.yml run every group of tests once", async () => {
   const { output } = await run([process.execPath, "test/run.ts", "unknown"], { cwd: ROOT });
-  const groups = /valid groups: fast, rest, all, (.*)/.exec(output)![1]!.split(", ");
-  const [first, ...rest] = matrixOf("ci.yml", "test").part;
-  expect(first).toBe("quick");
-  for (const group of groups) {
-    const jobs = rest.filter((part) => part.split(" ").includes(group));
-    const shards = jobs.map((part) => /--shard=(\S+)/.exec(part)?.[1] ?? "1/1");
-    expect(shards.length, group).toBeGreaterThan(0);
-    expect(shards, group).toEqual(jobs.map((_, i) => `${i + 1}/${jobs.length}`));
-  }
+  const groups = /valid groups: all, (.*)/.exec(output)![1]!.split(", ");
+  const named = matrixOf("ci.yml", "test").part.flatMap((part) => part.split(" "));
+  expect(named.toSorted()).toEqual(groups.toSorted());
 });
 
 test("soaks.yml runs every soak", () => {

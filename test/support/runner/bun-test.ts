@@ -6,7 +6,7 @@ import { createInterface } from "node:readline";
 import { Readable } from "node:stream";
 import { precompileMain } from "../precompile.ts";
 import { ROOT } from "../servers.ts";
-import { type CpuTime, readCpuTimes } from "./cpu-times.ts";
+import { type FileTime, readCpuTimes } from "./cpu-times.ts";
 import { Progress } from "./progress.ts";
 import { type Counts, readCounts, readFailures, readSkippedFiles } from "./report.ts";
 
@@ -14,15 +14,13 @@ import { type Counts, readCounts, readFailures, readSkippedFiles } from "./repor
 export interface TestRun {
   /** Names the run in progress lines and in the summary. */
   readonly name: string;
-  /** Test files, or folders with a final slash, relative to the project root. */
+  /** Test files, relative to the project root. */
   readonly paths: readonly string[];
-  /** Number of worker processes, at most four: support/ports.ts reserves four port ranges per lane. */
-  readonly workers: number;
   /** The debug build of the engine has assertions enabled. */
   readonly engine: "debug" | "release";
   readonly timeoutMs: number;
-  /** Selects the port ranges. Two concurrent runs need different lanes. Default: 0. */
-  readonly lane?: number;
+  /** Selects a port range of support/ports.ts. Concurrent runs need different numbers. Default: all ports. */
+  readonly worker?: number;
   /** Defaults for environment variables. The runner's own environment overrides them. */
   readonly env?: Readonly<Record<string, string>>;
   /** Further options of `bun test`. */
@@ -36,7 +34,7 @@ export interface Outcome extends Counts {
   readonly failures: readonly string[];
   /** The file of each skipped test. */
   readonly skippedFiles: readonly string[];
-  readonly cpuTimes: readonly CpuTime[];
+  readonly cpuTimes: readonly FileTime[];
 }
 
 /**
@@ -54,7 +52,7 @@ export class TestRunner {
    * @param main the precompiled `slotmesh` command
    */
   private constructor(
-    readonly scratch: string,
+    private readonly scratch: string,
     private readonly main: string,
   ) {}
 
@@ -96,7 +94,7 @@ export class TestRunner {
     const env = {
       ...run.env,
       SLOTMESH_TEST_MAIN: this.main,
-      SLOTMESH_TEST_LANE: String(run.lane ?? 0),
+      SLOTMESH_TEST_WORKER: String(run.worker ?? ""),
       ...process.env,
       SLOTMESH_CPU_LOG: cpuLogOf(reportFile),
     };
@@ -121,10 +119,14 @@ export class TestRunner {
 
 const cpuLogOf = (reportFile: string): string => `${reportFile}.cpu`;
 
-function commandOf(
-  { paths, workers, engine, timeoutMs, options = [] }: TestRun,
-  reportFile: string,
-): string[] {
+/**
+ * The files run one after another in one child of `bun test`, because the delay keeps the second child from starting.
+ * Unlike `--parallel=1`, this continues after a crash, and runs the preloaded hooks for each file. `--no-isolate` keeps
+ * modules loaded between files, which avoids recompiling the engine.
+ */
+const ONE_SUPERVISED_PROCESS = ["--parallel=2", "--parallel-delay=86400000", "--no-isolate"];
+
+function commandOf({ paths, engine, timeoutMs, options = [] }: TestRun, reportFile: string): string[] {
   return [
     process.execPath,
     "test",
@@ -133,8 +135,7 @@ function commandOf(
     "--preload=./test/support/embedded-ports.ts",
     "--preload=./test/support/runner/cpu-meter.ts",
     `--timeout=${timeoutMs}`,
-    // `--no-isolate` keeps modules loaded between files, which avoids recompiling the engine.
-    ...(workers > 1 ? [`--parallel=${workers}`, "--no-isolate"] : []),
+    ...(paths.length > 1 ? ONE_SUPERVISED_PROCESS : []),
     "--reporter=junit",
     `--reporter-outfile=${reportFile}`,
     ...options,

@@ -1,4 +1,4 @@
-// Preloaded by the runner. Appends each test file's CPU time to the log that cpu-times.ts reads.
+// Preloaded by the runner. Appends each test file's CPU time and duration to the log that cpu-times.ts reads.
 import { afterAll } from "bun:test";
 import { appendFileSync, readFileSync } from "node:fs";
 
@@ -15,12 +15,14 @@ function childrenMs(): number {
 
 const log = process.env["SLOTMESH_CPU_LOG"];
 let reportedMs = 0;
+let reportedAtMs = 0;
 
 // A preloaded hook runs after each file's own hooks, which stop the file's servers.
 afterAll(() => {
   if (log === undefined) return;
   const { user, system } = process.cpuUsage();
   const totalMs = Math.round((user + system) / 1000) + childrenMs();
-  appendFileSync(log, `${totalMs - reportedMs}\t${Bun.main}\n`);
-  reportedMs = totalMs;
+  const nowMs = Math.round(process.uptime() * 1000);
+  appendFileSync(log, `${totalMs - reportedMs}\t${nowMs - reportedAtMs}\t${Bun.main}\n`);
+  [reportedMs, reportedAtMs] = [totalMs, nowMs];
 });

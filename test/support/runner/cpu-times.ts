@@ -3,25 +3,34 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { relative } from "node:path";
 import { ROOT } from "../servers.ts";
 
-export type CpuTime = readonly [file: string, seconds: number];
+export interface FileTime {
+  readonly file: string;
+  /** Includes the child processes. */
+  readonly cpuSeconds: number;
+  readonly elapsedMs: number;
+}
 
 const REPORT = "build/cpu-times.tsv";
 const PRINTED_FILES = 10;
 
-export function readCpuTimes(log: string): CpuTime[] {
+export function readCpuTimes(log: string): FileTime[] {
   const lines = existsSync(log) ? readFileSync(log, "utf8").trimEnd().split("\n") : [];
   return lines
     .map((line) => line.split("\t"))
-    .map(([ms, file]) => [relative(ROOT, file!), Number(ms) / 1000]);
+    .map(([cpuMs, elapsedMs, file]) => ({
+      file: relative(ROOT, file!),
+      cpuSeconds: Number(cpuMs) / 1000,
+      elapsedMs: Number(elapsedMs),
+    }));
 }
 
 /** Prints the most expensive files, and writes all to the report. */
-export function reportCpuTimes(times: readonly CpuTime[]): void {
+export function reportCpuTimes(times: readonly FileTime[]): void {
   const lines = times
-    .toSorted(([, a], [, b]) => b - a)
-    .map(([file, seconds]) => `${seconds.toFixed(1)}\t${file}`);
+    .toSorted((a, b) => b.cpuSeconds - a.cpuSeconds)
+    .map(({ file, cpuSeconds }) => `${cpuSeconds.toFixed(1)}\t${file}`);
   writeFileSync(ROOT + REPORT, `${lines.join("\n")}\n`);
-  const total = times.reduce((sum, [, seconds]) => sum + seconds, 0);
+  const total = times.reduce((sum, { cpuSeconds }) => sum + cpuSeconds, 0);
   console.log(
     `\nThe tests took ${total.toFixed(0)} s of CPU time. ${REPORT} lists every file, and begins with:`,
   );

@@ -3,7 +3,7 @@ import type { Outcome } from "./bun-test.ts";
 import { type Counts, formatCounts } from "./report.ts";
 
 /**
- * Prints the skipped tests, the failures, a line per outcome and the total.
+ * Prints the skipped tests, the failures, a line per name and the total.
  * @param options the options that were passed to `bun test`
  * @param isSelection true if only the selection ran
  * @returns the exit code: 0 if a test passed and none failed
@@ -23,9 +23,20 @@ export async function printSummary(
   }
   for (const { failures } of outcomes) for (const failure of failures) console.log(`\n${failure}`);
   console.log();
-  for (const outcome of outcomes)
-    console.log(`${outcome.name.padEnd(19)} ${formatCounts(outcome)} in ${outcome.seconds.toFixed(1)} s`);
-  const sum = (field: keyof Counts): number => outcomes.reduce((total, outcome) => total + outcome[field], 0);
-  console.log(formatCounts({ passed: sum("passed"), failed: sum("failed"), skipped: sum("skipped") }));
-  return sum("failed") === 0 && sum("passed") > 0 ? 0 : 1;
+  for (const [name, named] of Map.groupBy(outcomes, (outcome) => outcome.name))
+    console.log(
+      `${name.padEnd(19)} ${formatCounts(countsOf(named))} in ${sum(named, "seconds").toFixed(1)} s`,
+    );
+  const total = countsOf(outcomes);
+  console.log(formatCounts(total));
+  return total.failed === 0 && total.passed > 0 ? 0 : 1;
 }
+
+const sum = (outcomes: readonly Outcome[], field: keyof Counts | "seconds"): number =>
+  outcomes.reduce((total, outcome) => total + outcome[field], 0);
+
+const countsOf = (outcomes: readonly Outcome[]): Counts => ({
+  passed: sum(outcomes, "passed"),
+  failed: sum(outcomes, "failed"),
+  skipped: sum(outcomes, "skipped"),
+});

@@ -1,29 +1,25 @@
-// test/timings.json has the duration of each test file. It only orders the files: workers start the slowest first.
-import { copyFileSync, existsSync, readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+// test/timings.json has the duration of each test file, by which the runner orders the files and sizes the batches.
+// Each run writes an updated copy to build/timings.json.
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { ROOT } from "../servers.ts";
+import type { FileTime } from "./cpu-times.ts";
 
-const TIMINGS = join(ROOT, "test/timings.json");
+/** The assumed duration of a new file. */
+const UNKNOWN_MS = 5000;
 
-function readTimings(path: string): [file: string, ms: number][] {
-  return Object.entries((JSON.parse(readFileSync(path, "utf8")) as { files: Record<string, number> }).files);
-}
+/** The format is that of `bun test --timings`. */
+const stored = JSON.parse(readFileSync(`${ROOT}test/timings.json`, "utf8")) as {
+  files: Record<string, number>;
+};
 
-/** Returns the path of a copy in `dir`. Groups run concurrently, so `bun test` must not update the original. */
-export function copyTimings(dir: string, group: string): string {
-  const copy = join(dir, `${group}.json`);
-  copyFileSync(TIMINGS, copy);
-  return copy;
-}
+export const durationMsOf = (file: string): number => stored.files[file] ?? UNKNOWN_MS;
 
-/** Merges a group's new durations into test/timings.json, and drops files that no longer exist. */
-export function saveTimings(copy: string, group: string): void {
-  const updated = readTimings(copy).filter(([file]) => file.startsWith(`test/${group}/`));
-  const files = [...new Map([...readTimings(TIMINGS), ...updated])]
-    .filter(([file]) => existsSync(join(ROOT, file)))
+/** Keeps the stored durations of the files that did not run, and drops the files that no longer exist. */
+export function writeTimings(times: readonly FileTime[]): void {
+  const measured = times.map(({ file, elapsedMs }) => [file, elapsedMs] as const);
+  const files = [...new Map([...Object.entries(stored.files), ...measured])]
+    .filter(([file]) => existsSync(ROOT + file))
     .toSorted(([, a], [, b]) => b - a);
-  writeFileSync(
-    TIMINGS,
-    `${JSON.stringify({ version: 1, files: Object.fromEntries(files) }, undefined, 2)}\n`,
-  );
+  const updated = { ...stored, files: Object.fromEntries(files) };
+  writeFileSync(`${ROOT}build/timings.json`, `${JSON.stringify(updated, undefined, 2)}\n`);
 }

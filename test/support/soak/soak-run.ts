@@ -81,7 +81,6 @@ export class SoakRun {
     const reported = await this.runner.run({
       name: file,
       paths: [file],
-      workers: 1,
       engine: isListed(file, ["e2e/", "compatibility/"]) ? "release" : "debug",
       timeoutMs: LONG_RUN_TIMEOUT_MS + loopMs,
       env: {

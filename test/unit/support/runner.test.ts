@@ -6,6 +6,7 @@ import { fileScope } from "../../support/cleanup.ts";
 import { run } from "../../support/process.ts";
 import { readCpuTimes } from "../../support/runner/cpu-times.ts";
 import { Progress } from "../../support/runner/progress.ts";
+import { planBatches } from "../../support/runner/queue.ts";
 import { readCounts, readFailures, readSkippedFiles } from "../../support/runner/report.ts";
 import { ROOT } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
@@ -53,7 +54,7 @@ test("the runner counts the failures of files that report none, or too few", asy
   const testRuns = Object.entries(bodies).map(([name, body]) => {
     const file = join(tempDir(scope), "sample.test.ts");
     writeFileSync(file, `import { describe, test } from "bun:test";\n${body}\n`);
-    return { name, paths: [relative(ROOT, file)], workers: 1, engine: "release", timeoutMs: TEST_TIMEOUT_MS };
+    return { name, paths: [relative(ROOT, file)], engine: "release", timeoutMs: TEST_TIMEOUT_MS };
   });
   // The runs share a runner, because its start compiles the program.
   const script = `import { TestRunner } from "${ROOT}test/support/runner/bun-test.ts";
@@ -74,8 +75,23 @@ test.skipIf(process.platform !== "linux")("a file's CPU time includes its child 
   const command = [process.execPath, "test", `--preload=${ROOT}test/support/runner/cpu-meter.ts`];
   await run(command, { cwd: dir, env: { SLOTMESH_CPU_LOG: join(dir, "log") } });
   const [time, ...others] = readCpuTimes(join(dir, "log"));
-  expect([time?.[0], others]).toEqual([expect.stringMatching(/sample\.test\.ts$/), []]);
-  expect(time?.[1]).toBeGreaterThanOrEqual(0.19);
+  expect([time?.file, others]).toEqual([expect.stringMatching(/sample\.test\.ts$/), []]);
+  expect(time?.cpuSeconds).toBeGreaterThanOrEqual(0.19);
+});
+
+test("the queue has each file once, starts with the longest, and ends with short batches", () => {
+  const groups = ["slow", "quick"].map((group) => ({
+    group,
+    files: Array.from({ length: 300 }, (_, i) => `${group}/${(i + 1) * (group === "slow" ? 100 : 10)}`),
+  }));
+  const msOf = (file: string): number => Number(file.split("/")[1]);
+  const batches = planBatches(groups, msOf, 4);
+  const planned = batches.flatMap(({ group, files }) => files.filter((file) => file.startsWith(group)));
+  expect(planned.toSorted()).toEqual(groups.flatMap(({ files }) => files).toSorted());
+  expect(planned[0]).toBe("slow/30000");
+  expect(batches.length).toBeLessThan(60);
+  for (const { files } of batches.slice(-4))
+    expect(files.reduce((sum, file) => sum + msOf(file), 0)).toBeLessThan(15_000);
 });
 
 test(".ci/run fails if micromamba cannot install a peer", async () => {
@@ -92,14 +108,15 @@ test(".ci/run fails if micromamba cannot install a peer", async () => {
 });
 
 test.each([
-  ["echo '5 passed, 0 failed'", "", "9 passed, 1 failed, 1 skipped", 1],
-  ["echo '5 passed, 0 failed'", "yes", "9 passed, 0 failed, 1 skipped", 0],
-  ["echo '4 passed, 2 failed, 3 skipped'; exit 1", "yes", "8 passed, 2 failed, 4 skipped", 1],
-  ["echo '5 passed, 0 failed'; exit 1", "yes", "9 passed, 1 failed, 1 skipped", 1],
-  ["exit 0", "yes", "4 passed, 1 failed, 1 skipped", 1],
+  ["echo '5 passed, 0 failed'", "", "5 passed, 0 failed", 0],
+  ["echo '5 passed, 0 failed, 1 skipped'", "", "5 passed, 1 failed, 1 skipped", 1],
+  ["echo '5 passed, 0 failed, 1 skipped'", "yes", "5 passed, 0 failed, 1 skipped", 0],
+  ["echo '4 passed, 2 failed, 3 skipped'; exit 1", "yes", "4 passed, 2 failed, 3 skipped", 1],
+  ["echo '5 passed, 0 failed'; exit 1", "yes", "5 passed, 1 failed", 1],
+  ["exit 0", "yes", "0 passed, 1 failed", 1],
 ])(
-  ".ci/run adds up the check, the selection and a rest that runs `%s`, with SLOTMESH_ALLOW_SKIPS=%s",
-  async (rest, allowsSkips, summary, exitCode) => {
+  ".ci/run reports the result of a runner that runs `%s`, with SLOTMESH_ALLOW_SKIPS=%s",
+  async (runner, allowsSkips, summary, exitCode) => {
     const dir = tempDir(scope);
     const fake = (program: string, script = "") =>
       Bun.write(join(dir, program), `#!/bin/sh\n${script}\n`).then(() =>
@@ -111,10 +128,7 @@ test.each([
       "micromamba",
       'for p in redis-server valkey-server actionlint node minio weed; do install -D "$0" "$5/bin/$p"; done',
     );
-    await fake(
-      "npx",
-      `case "$*" in *"run test") echo '3 passed, 0 failed, 1 skipped' ;; *"run test rest") ${rest} ;; esac`,
-    );
+    await fake("npx", `case "$*" in *"run test all check") ${runner} ;; esac`);
     const env = {
       PATH: `${dir}:${process.env["PATH"]}`,
       SLOTMESH_PEERS: dir,

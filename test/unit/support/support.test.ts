@@ -4,7 +4,7 @@ import { expect, test } from "bun:test";
 import { existsSync } from "node:fs";
 import { Scope } from "../../support/cleanup.ts";
 import { eventually } from "../../support/eventually.ts";
-import { freePort, freePortRun, namePorts, rangeOf } from "../../support/ports.ts";
+import { freePort, freePortRun, MAX_WORKERS, namePorts, rangeOf } from "../../support/ports.ts";
 import { run, spawn } from "../../support/process.ts";
 import { Random, seeded } from "../../support/random.ts";
 import { redisCli, startRedis7 } from "../../support/servers.ts";
@@ -44,13 +44,12 @@ test("allocated ports are distinct and leave space for their bus ports", async (
 
 test("parallel test processes allocate ports from separate ranges", () => {
   const [first, last] = rangeOf(undefined);
-  const ranges = [0, 1].flatMap((lane) => ["1", "2", "3", "4"].map((worker) => rangeOf(worker, lane)));
+  const ranges = Array.from({ length: MAX_WORKERS }, (_, worker) => rangeOf(String(worker)));
   expect(ranges[0]![0]).toBe(first);
   for (const [i, [from, to]] of ranges.entries()) {
     expect(to - from + 1).toBe(1250);
     expect(to).toBe(i + 1 < ranges.length ? ranges[i + 1]![0] - 1 : last);
   }
-  expect(rangeOf("5")).toEqual(ranges[0]!);
 });
 
 test.each([
