@@ -4,7 +4,7 @@ const FIRST_PAUSE_MS = 2;
 /** A poll often opens a connection to every node, so frequent polls would take CPU time from the servers. */
 const LONGEST_PAUSE_MS = 100;
 /** A busy machine can stall servers for seconds. */
-export const DEFAULT_WAIT_MS = 30_000;
+export const DEFAULT_WAIT_MS = 60_000;
 
 type Condition<T> = () => T | Promise<T>;
 type Met<T> = Promise<Exclude<T, false | undefined>>;

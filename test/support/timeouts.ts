@@ -12,3 +12,9 @@ const LOOPS_MS = Math.max(0, (soakDeadlineAtMs ?? 0) - Date.now());
  * therefore has its own shorter timeout.
  */
 export const TEST_TIMEOUT_MS = repetitions(DEFAULT_RUN_TIMEOUT_MS, LONG_RUN_TIMEOUT_MS) + LOOPS_MS;
+
+/**
+ * The node timeout of real servers in a test that needs them to detect a silent peer, or a dead peer of Redis. A busy
+ * machine could stall a healthy server for longer than a shorter timeout.
+ */
+export const DETECTION_MS = 5000;

@@ -9,6 +9,7 @@ import { eventually } from "../../support/eventually.ts";
 import { freePort } from "../../support/ports.ts";
 import { longTest } from "../../support/repetitions.ts";
 import { redisCli, startRedis, type Server } from "../../support/servers.ts";
+import { DETECTION_MS } from "../../support/timeouts.ts";
 
 const scope = fileScope();
 
@@ -22,7 +23,7 @@ const servers = new Map<number, Server>();
 async function startRedisNode(): Promise<number> {
   const flags = {
     "cluster-enabled": "yes",
-    "cluster-node-timeout": 2000,
+    "cluster-node-timeout": DETECTION_MS,
     "cluster-replica-validity-factor": 0, // lets a replica fail over although it has never synced with its bus-only master
   };
   const server = await startRedis(scope, flags);
@@ -35,7 +36,7 @@ async function startBus(): Promise<BusNode> {
   const node = await BusNode.start({
     port,
     busPort: port + 10_000,
-    nodeTimeoutMs: 2000,
+    nodeTimeoutMs: DETECTION_MS,
     validityFactor: 0,
     hostname: "ours.example",
   });

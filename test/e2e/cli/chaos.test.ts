@@ -10,6 +10,7 @@ import { type Child, type ExitResult, run, spawn } from "../../support/process.t
 import { slotmesh, TESTED_RUNTIME } from "../../support/install/runtimes.ts";
 import { redisCli } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
+import { DETECTION_MS } from "../../support/timeouts.ts";
 
 const scope = fileScope();
 /**
@@ -51,7 +52,7 @@ const acceptsConnections = (port: number): Promise<boolean> =>
 beforeAll(async () => {
   const first = await freePortRun(6);
   ports = Array.from({ length: 6 }, (_, i) => first + i);
-  await startCluster("--port", first, "--cluster-node-timeout", 1000);
+  await startCluster("--port", first, "--cluster-node-timeout", DETECTION_MS, "--cluster-fast-fail", "yes");
 });
 
 test("a killed master is failed over, stays down, and rejoins as a replica after restart", async () => {

@@ -10,6 +10,7 @@ import { type Child, run, spawn } from "../../support/process.ts";
 import { slotmesh } from "../../support/install/runtimes.ts";
 import { ROOT } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
+import { DETECTION_MS } from "../../support/timeouts.ts";
 
 const scope = fileScope();
 const cwd = tempDir(scope);
@@ -26,7 +27,7 @@ let supervisor: Child;
 
 beforeAll(async () => {
   port = await freePortRun(2);
-  const flags = `--masters 2 --replicas 0 --port ${port} --dir data --cluster-node-timeout 1000`;
+  const flags = `--masters 2 --replicas 0 --port ${port} --dir data --cluster-node-timeout ${DETECTION_MS}`;
   supervisor = spawn(scope, [...slotmesh("node"), "cluster", ...flags.split(" ")], options);
   await supervisor.waitForOutput("next: ", WAIT_MS);
   await eventually(async () => (await ask({ port }, "SET", "b", "first")) === "OK", WAIT_MS, "a write");

@@ -67,10 +67,7 @@ describe.each(variants([{ ours: 6 }, { ours: 3, redis: 3 }], 1))("a cluster of %
     const candidate = former.find(({ id }) => id === victim!.master)!;
     await servers.find(({ port }) => port === victim!.port)!.stop("SIGKILL");
     const left = ports.filter((port) => port !== victim!.port);
-    // Lower the timeout only now: on a busy machine, a short timeout would fail over healthy masters.
-    for (const port of left) await redisCli(["-p", port, "config", "set", "cluster-node-timeout", 1500]);
     await eventually(async () => (await lineOf(left[0]!, candidate.id))?.flags.includes("master"));
-    for (const port of left) await redisCli(["-p", port, "config", "set", "cluster-node-timeout", 5000]);
     await untilOk(left);
     await expectKeys(left[0]!);
   });

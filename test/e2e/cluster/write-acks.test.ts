@@ -6,6 +6,7 @@ import { fileScope, Scope } from "../../support/cleanup.ts";
 import { info, untilAgreed, untilOk, untilReplicating } from "../../support/cluster.ts";
 import { eventually } from "../../support/eventually.ts";
 import { type Server, startSlotmesh, startRedis7 } from "../../support/servers.ts";
+import { DETECTION_MS } from "../../support/timeouts.ts";
 
 const NO_REPLICAS = "-NOREPLICAS Not enough good replicas to write.";
 
@@ -13,7 +14,7 @@ let scope: Scope;
 let master: Server;
 let replica: Server;
 
-const FLAGS = { "cluster-write-acks": 1, "repl-diskless-sync-delay": 0, "cluster-node-timeout": 1000 };
+const FLAGS = { "cluster-write-acks": 1, "repl-diskless-sync-delay": 0, "cluster-node-timeout": 60_000 };
 
 /** Starts a cluster of two nodes: a master with all slots, and the node that will become its replica. */
 async function start(flags: Record<string, string | number>): Promise<void> {
@@ -30,15 +31,6 @@ async function startReplication(): Promise<void> {
   const client = await replica.connect();
   await client.ok("CLUSTER", "REPLICATE", await (await master.connect()).text("CLUSTER", "MYID"));
   await untilWritable();
-}
-
-/** Gives each test of the current group a new master with an attached replica. */
-function useMasterWithReplica(flags: Record<string, string | number>): void {
-  beforeEach(async () => {
-    await start(flags);
-    await startReplication();
-  });
-  afterEach(() => scope.close());
 }
 
 async function untilWritable(): Promise<void> {
@@ -65,7 +57,7 @@ async function hasArrived(reply: Promise<unknown>): Promise<boolean> {
 }
 
 describe.each([{}, { appendonly: "yes", appendfsync: "always" }])("with %p", (flags) => {
-  beforeAll(() => start({ ...flags, "cluster-node-timeout": 15_000 }));
+  beforeAll(() => start(flags));
   afterAll(() => scope.close());
 
   test("a master without a replica rejects writes and serves reads", async () => {
@@ -137,11 +129,19 @@ describe.each([{}, { appendonly: "yes", appendfsync: "always" }])("with %p", (fl
 });
 
 describe("a master that restarts before its failure is detected is replaced by its replica", () => {
-  useMasterWithReplica({ "cluster-node-timeout": 15_000 });
+  beforeEach(async () => {
+    await start({});
+    await startReplication();
+  });
+  afterEach(() => scope.close());
 
   async function restartMaster(): Promise<void> {
     await master.stop("SIGKILL");
-    master = await startSlotmesh(scope, FLAGS, { port: master.port, dir: master.dir });
+    master = await startSlotmesh(
+      scope,
+      { ...FLAGS, "cluster-node-timeout": DETECTION_MS },
+      { port: master.port, dir: master.dir },
+    );
   }
 
   async function expectReplaced(): Promise<void> {
@@ -166,7 +166,7 @@ describe("a master that restarts before its failure is detected is replaced by i
     await (await master.connect()).ok("CLUSTER", "SAVECONFIG");
     await restartMaster();
     await expectReplaced();
-  }, 60_000);
+  });
 });
 
 const singleNodeScope = fileScope();

@@ -22,6 +22,7 @@ import {
 import { run } from "../../support/process.ts";
 import { serverLines, startProxy } from "../../support/proxy/proxy.ts";
 import { encodeRequest } from "../../support/resp.ts";
+import { DETECTION_MS } from "../../support/timeouts.ts";
 
 const MAX_CLIENTS_ERROR = "-ERR max number of clients + cluster connections reached\r\n";
 const isLinux = process.platform === "linux";
@@ -135,8 +136,7 @@ describe.if(isLinux)("open files", () => {
     expect(new Set(refused.map(({ received }) => received))).toEqual(new Set([MAX_CLIENTS_ERROR]));
     expect(idleConnections.length - refused.length).toBe(224 - 2 - 1); // maxclients minus two bus links and the operator's connection
     others[0]!.child.kill("SIGKILL");
-    for (const client of [operator, await others[1]!.connect()])
-      await client.ok("CONFIG", "SET", "cluster-node-timeout", 1000);
+    await operator.ok("CONFIG", "SET", "cluster-node-timeout", DETECTION_MS);
     await eventually(
       async () => (await operator.text("CLUSTER", "NODES")).includes(" master,fail "),
       "the killed node is marked FAIL",

@@ -10,6 +10,7 @@ import { freePortRun } from "../../support/ports.ts";
 import { run } from "../../support/process.ts";
 import { slotmesh, TESTED_RUNTIME } from "../../support/install/runtimes.ts";
 import { redisCli } from "../../support/servers.ts";
+import { DETECTION_MS } from "../../support/timeouts.ts";
 
 const scope = fileScope();
 /** No node is suspected by accident on a busy machine. */
@@ -115,7 +116,7 @@ test("a partitioned master is replaced, although the dashboard still reaches it"
   await using cluster = await startCluster({ config, tls: true });
   for (const { port } of cluster.nodes) {
     const client = await Client.open(port, { tls: cluster.tls });
-    await client.ok("CONFIG", "SET", "cluster-node-timeout", 2000).finally(() => client.close());
+    await client.ok("CONFIG", "SET", "cluster-node-timeout", DETECTION_MS).finally(() => client.close());
   }
   const page = await openPage(cluster);
   const [master, replica] = [cluster.ownerOf("key"), cluster.replicaOf("key")!];
@@ -132,12 +133,12 @@ test("a partitioned master is replaced, although the dashboard still reaches it"
 
 const LAUNCHERS = {
   "cluster.dashboard()": async () => {
-    const cluster = await startCluster({ config: { "cluster-node-timeout": 2000 } });
+    const cluster = await startCluster({ config: { "cluster-node-timeout": DETECTION_MS } });
     scope.defer(cluster.stop);
     return cluster.dashboard();
   },
   "slotmesh cluster --dashboard": async () => {
-    const flags = ["--dashboard", "--port", await freePortRun(6), "--cluster-node-timeout", 2000];
+    const flags = ["--dashboard", "--port", await freePortRun(6), "--cluster-node-timeout", DETECTION_MS];
     return (await spawnDashboard(scope, ["cluster", ...flags])).url;
   },
 };
@@ -151,9 +152,9 @@ test.each(Object.entries(LAUNCHERS))("%s: restarting a master keeps the keys", a
   const rows = () => eventually(async () => (await page.call("key", { key: "key" })).value?.rows);
   const { id, port } = await owner();
   expect(await redisCli(["-p", port], { stdin: "set key value\nwait 1 0\n" })).toBe("OK\n1\n");
-  await page.call("fault", { kind: "kill", nodeIds: [id] });
   const replica = page.snapshot.nodes.find(({ masterId }) => masterId === id)!;
   await page.call("fault", { kind: "pause", nodeIds: [replica.id] });
+  await page.call("fault", { kind: "kill", nodeIds: [id] });
   expect(await page.call("fault", { kind: "restart", nodeIds: [id] }).catch(String)).toContain(
     `resume ${replica.port}`,
   );

@@ -12,6 +12,7 @@ import { hasPeer, PEERS, startPeer } from "../../support/peers.ts";
 import type { Child } from "../../support/process.ts";
 import { spawnDashboard } from "../../support/dashboard-client.ts";
 import { redisCli } from "../../support/servers.ts";
+import { DETECTION_MS } from "../../support/timeouts.ts";
 
 const MARKUP = "<img src=x onerror=alert(1)>";
 
@@ -78,7 +79,8 @@ describe.skipIf(!hasChromium)("the dashboard page (needs chromium on PATH, or SL
     await see("partial: 1 node missing");
     // With a short timeout from the start, a stall could cause a failover before the kill.
     for (const port of cluster.ports)
-      if (port !== master) await redisCli(["-p", port, "config", "set", "cluster-node-timeout", 2000]);
+      if (port !== master)
+        await redisCli(["-p", port, "config", "set", "cluster-node-timeout", DETECTION_MS]);
     await see("ok", nodeRow(replica, "master"));
 
     await openView("Timeline");
@@ -248,7 +250,7 @@ describe.skipIf(!hasChromium)("the dashboard page (needs chromium on PATH, or SL
   });
 
   test("a Sentinel set has no slots, and a silent server's numbers are hidden until it answers", async () => {
-    const set = await startSentinels();
+    const set = await startSentinels({ downAfterMs: 600_000 });
     scope.defer(() => set.stop());
     const server = await openRunning(set.sentinels[0]!.port);
     for (const { port } of set.sentinels) await see(String(port), region("Sentinels"));

@@ -11,9 +11,9 @@ import { ask, Client, must } from "../../support/client.ts";
 import { clusterInfo, untilAgreed } from "../../support/cluster.ts";
 import { eventually } from "../../support/eventually.ts";
 import { IS_LONG_RUN, longTest, repetitions } from "../../support/repetitions.ts";
+import { DETECTION_MS } from "../../support/timeouts.ts";
 
 const HOUR_MS = 3_600_000;
-const config = { "cluster-node-timeout": 1000 };
 const running: { stop(): unknown }[] = [];
 
 afterEach(async () => {
@@ -61,7 +61,7 @@ async function untilReceived(node: BreakableNode, command: string): Promise<void
 }
 
 test("a killed master is failed over, clients continue, and it rejoins as a replica", async () => {
-  const cluster = await started(startCluster({ config }));
+  const cluster = await started(startCluster({ config: { "cluster-fast-fail": true } }));
   const client = clientOf(cluster);
   await client.set("key", "before");
   const master = cluster.ownerOf("key");
@@ -82,11 +82,11 @@ test("a killed master is failed over, clients continue, and it rejoins as a repl
   expect(master.id).toBe(id);
   await untilAgreed([...cluster.ports]);
   expect(await client.get("key")).toBe("after");
-}, 60_000);
+});
 
 test("without an AOF, a killed node keeps only its saved data, and a stopped node keeps all writes", async () => {
   const cluster = await started(
-    startCluster({ masters: 1, replicas: 0, config: { ...config, save: [3600, 1], appendonly: false } }),
+    startCluster({ masters: 1, replicas: 0, config: { save: [3600, 1], appendonly: false } }),
   );
   const [node] = cluster.nodes;
   const { id, slots } = node!;
@@ -103,7 +103,7 @@ test("without an AOF, a killed node keeps only its saved data, and a stopped nod
   await node!.restart(); // a restart first shuts the node down cleanly, which saves the data
   await eventually(isUp, "the cluster is up");
   expect(await ask(node!, "GET", "key")).toBe("saved on shutdown");
-}, 60_000);
+});
 
 test("a killed server with appendonly keeps every acknowledged write", async () => {
   const server = await started(startServer({ config: { appendonly: true } }));
@@ -112,10 +112,10 @@ test("a killed server with appendonly keeps every acknowledged write", async () 
     await server.kill();
     await server.restart();
   }
-}, 60_000);
+});
 
 test("a paused master is failed over, and becomes a replica when it resumes", async () => {
-  const cluster = await started(startCluster({ config }));
+  const cluster = await started(startCluster({ config: { "cluster-node-timeout": DETECTION_MS } }));
   const client = clientOf(cluster);
   await client.set("key", "before");
   const master = cluster.ownerOf("key");
@@ -137,7 +137,7 @@ test("a paused master is failed over, and becomes a replica when it resumes", as
   await untilAgreed([...cluster.ports]);
   expect(cluster.nodes.filter(({ role }) => role === "master").length).toBe(3);
   expect(await client.get("key")).toBe("after");
-}, 60_000);
+});
 
 describe("a server", () => {
   test("that resumes replies in order to all requests sent during the pause", async () => {

@@ -42,6 +42,6 @@ test("a cluster and its nodes", async () => {
 });
 
 test("a Sentinel set", async () => {
-  await using set = await startSentinels(OPTIONS);
+  await using set = await startSentinels({ ...OPTIONS, downAfterMs: 600_000 });
   await expectToConnect(new Redis(set.ioredisOptions), createSentinel(set.nodeRedisOptions));
 });

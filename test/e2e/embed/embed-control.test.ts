@@ -243,7 +243,7 @@ test("events include changes that were reverted before the events were read", as
 });
 
 test("until('failed over') resolves once per failover, whether it is called before or after the promotion", async () => {
-  const cluster = await startCluster({ config: { "cluster-node-timeout": 1000 } });
+  const cluster = await startCluster({ config: { "cluster-fast-fail": true } });
   try {
     for (const key of ["foo", "bar"]) {
       const master = cluster.ownerOf(key);

@@ -8,6 +8,7 @@ import { Client } from "../../support/client.ts";
 import { eventually } from "../../support/eventually.ts";
 import { freePortRun } from "../../support/ports.ts";
 import { tempDir } from "../../support/temp.ts";
+import { DETECTION_MS } from "../../support/timeouts.ts";
 
 const scope = fileScope();
 
@@ -195,7 +196,8 @@ test.each([0, 1])("a directory from TCP does not lead to its old ports (%d repli
 
 test("sentinels on several hosts replace a master", async () => {
   const hosts = ["a.invalid", "b.invalid", "c.invalid"];
-  await using set = await startSentinels({ intercept: hosts.map((host) => `redis://${host}:26379`) });
+  const intercept = hosts.map((host) => `redis://${host}:26379`);
+  await using set = await startSentinels({ intercept, downAfterMs: DETECTION_MS });
   // After a stall, 30 seconds of TILT mode would make every replica look outdated.
   for (const { command } of set.sentinels) await command("SENTINEL", "DEBUG", "tilt-period", 100);
   const sentinels = hosts.map((host) => ({ host, port: 26_379 }));

@@ -22,6 +22,7 @@ import { run } from "../../support/process.ts";
 import { plain } from "../../support/resp.ts";
 import { slotmesh, TESTED_RUNTIME } from "../../support/install/runtimes.ts";
 import { type Server, startSlotmesh } from "../../support/servers.ts";
+import { DETECTION_MS } from "../../support/timeouts.ts";
 
 interface Member {
   readonly server: Server;
@@ -346,7 +347,8 @@ for (const peer of PEERS)
       // A stall must not promote the replica of a running master.
       for (const { client } of replicas())
         await client.ok("CONFIG", "SET", "cluster-replica-no-failover", "yes");
-      for (const { client } of members()) await client.ok("CONFIG", "SET", "cluster-node-timeout", 2000);
+      for (const { client } of members())
+        await client.ok("CONFIG", "SET", "cluster-node-timeout", DETECTION_MS);
       for (const shard of [a, b]) {
         await shard.replica.client.ok(
           "CONFIG",

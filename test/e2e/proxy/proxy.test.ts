@@ -22,6 +22,7 @@ import {
   MASTER,
   SENTINEL_TIMEOUT_MS,
   setDownAfter,
+  shortenTilt,
   startReplicated,
   watch,
 } from "../../support/replication/sentinels.ts";
@@ -63,6 +64,7 @@ test("when a master dies under load, its shard recovers after the Sentinel failo
   const sentinels = [4, 5, 6].map((i) => ({ port: port + i }));
   const names = [MASTER, `${MASTER}2`];
   for (const name of names) await setDownAfter(sentinels, LONG_DOWN_AFTER_MS, name);
+  await shortenTilt(sentinels);
   const proxy = await startProxy(scope, {
     sentinels: sentinels.map((sentinel) => `127.0.0.1:${sentinel.port}`),
     servers: names,
@@ -286,9 +288,6 @@ test("cluster backend: clients without cluster support keep writing through resh
   expect(errors).toEqual([]);
   const killed = servers.find(({ port }) => port === masters[2]!.port)!;
   await killed.stop("SIGKILL");
-  // Lower the node timeout only now. On a busy machine, a short timeout could fail over healthy masters.
-  for (const { port } of servers.filter((each) => each !== killed))
-    await redisCli(["-p", port, "config", "set", "cluster-node-timeout", 2000]);
   const canWriteAllSlots = async (): Promise<boolean> =>
     (await client.reply("MSET", ...keys.flatMap((key) => [key, 1]))).value.kind !== "error";
   await eventually(canWriteAllSlots, 60_000, "all slots accept writes again");
@@ -317,9 +316,6 @@ test("cluster backend: requests pending on a hung master fail as soon as its rep
   const { pid } = servers.find((server) => server.port === port)!.child;
   process.kill(pid, "SIGSTOP");
   const written = writer.reply("INCR", `${slow}count`);
-  // Lower the node timeout only now. On a busy machine, a short timeout could fail over healthy masters.
-  for (const server of servers.filter((each) => each.port !== port))
-    await redisCli(["-p", server.port, "config", "set", "cluster-node-timeout", 1000]);
   const witness = masters[1]!.port;
   const isReplaced = async (): Promise<boolean> => {
     expect(await other.ask("INCR", `${quick}count`)).toBeNumber();
@@ -330,7 +326,7 @@ test("cluster backend: requests pending on a hung master fail as soon as its rep
   for (const reply of await Promise.all([written, waiting]))
     expect(JSON.stringify(reply.value)).toContain("this node is no longer the master; the command may have");
   expect(performance.now() - replacedAtMs).toBeLessThan(5000);
-  // The promoted node reports the cluster as down until it has heard from a majority within the short timeout.
+  // The promoted node reports the cluster as down until it has heard from a majority within the node timeout.
   const readCount = async () => {
     const reply = await writer.ask("GET", `${slow}count`);
     return !String(reply).startsWith("-CLUSTERDOWN") && [reply];

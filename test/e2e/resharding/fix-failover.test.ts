@@ -30,8 +30,8 @@ import { subjectIsRedis } from "../../support/servers.ts";
 import { untilCaughtUp } from "../../support/replication/replication.ts";
 import { spawn } from "../../support/process.ts";
 import { variants } from "../../support/repetitions.ts";
+import { DETECTION_MS } from "../../support/timeouts.ts";
 
-const NODE_TIMEOUT_MS = 2000;
 /** The node that redis-cli connects to. Its shard never fails over. */
 const ENTRY = "C";
 const AGREED = "[OK] All nodes agree about slots configuration.";
@@ -52,9 +52,7 @@ let tags: Tag[];
 
 beforeAll(async () => {
   const kinds = ["redis", "ours"] as const;
-  clusters = await Promise.all(
-    kinds.map((kind) => FixtureCluster.start(scope, roles(kind), NODE_TIMEOUT_MS)),
-  );
+  clusters = await Promise.all(kinds.map((kind) => FixtureCluster.start(scope, roles(kind), DETECTION_MS)));
   for (const { nodes } of clusters)
     for (const node of nodes) if (node.role.replicaOf !== undefined) await allowFailover(node, false);
   tags = await slotsOfTags(clusters[0]!.node("A").client, 20_000);

@@ -16,6 +16,7 @@ import { longTest } from "../../support/repetitions.ts";
 import { startRedis7 } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 import { TestCa } from "../../support/tls.ts";
+import { DETECTION_MS } from "../../support/timeouts.ts";
 
 let scope: Scope;
 beforeEach(() => void (scope = new Scope()));
@@ -105,7 +106,7 @@ test("a dead host is drained with cluster-write-acks, over TLS by a user with fe
   for (const [name, key] of Object.entries(keys))
     await eventually(async () => (await cluster.at(name).client.ask("SET", key, "kept")) === "OK");
   for (const name of ["C1", "C2"]) await cluster.at(name).server.stop("SIGKILL");
-  for (const client of survivors) await client.ok("CONFIG", "SET", "cluster-node-timeout", 3000);
+  for (const client of survivors) await client.ok("CONFIG", "SET", "cluster-node-timeout", DETECTION_MS);
   // A node that missed the FAIL messages would need the long timeout to detect the failures itself.
   const knowsFailures = async (name: string): Promise<boolean> => {
     const failed = (await cluster.view(name)).filter(({ flags }) => flags.includes("fail"));

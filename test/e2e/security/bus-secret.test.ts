@@ -15,6 +15,7 @@ import {
 } from "../../support/cluster.ts";
 import { eventually } from "../../support/eventually.ts";
 import { redisCli, startRedis7 } from "../../support/servers.ts";
+import { DETECTION_MS } from "../../support/timeouts.ts";
 
 const scope = fileScope();
 const running: { stop(): Promise<void> }[] = [];
@@ -26,7 +27,7 @@ afterEach(async () => {
 const SECRET = "cluster-bus-secret";
 
 async function serve(config: Record<string, string> = {}): Promise<EmbeddedServer> {
-  const server = await startServer({ config: { "cluster-node-timeout": 2000, ...config } });
+  const server = await startServer({ config: { "cluster-node-timeout": DETECTION_MS, ...config } });
   running.push(server);
   return server;
 }
@@ -55,19 +56,19 @@ test("redis-cli creates a cluster from nodes that share a secret", async () => {
   await untilAgreed(ports);
   await untilOk(ports);
   expect(await Promise.all(ports.map(refusedLinkCount))).toEqual([0, 0, 0]);
-}, 60_000);
+});
 
 test("a node without the secret cannot join, whichever side sends MEET, and each reason is logged once", async () => {
   const cluster = await startCluster({
     masters: 3,
     replicas: 0,
-    config: { [SECRET]: "s3cret", "cluster-node-timeout": 2000 },
+    config: { [SECRET]: "s3cret", "cluster-node-timeout": DETECTION_MS },
   });
   running.push(cluster);
   const [first] = cluster.nodes;
   const plain = await serve();
   const other = await serve({ [SECRET]: "another" });
-  const redis = await startRedis7(scope, { "cluster-enabled": "yes", "cluster-node-timeout": 2000 });
+  const redis = await startRedis7(scope, { "cluster-enabled": "yes", "cluster-node-timeout": DETECTION_MS });
   const member = first!.port;
   for (const { port } of [plain, other, redis]) {
     const before = await refusedLinkCount(member);
@@ -95,7 +96,7 @@ test("a node without the secret cannot join, whichever side sends MEET, and each
   expect(countInLog(plain, "the peer uses a cluster-bus-secret, but none is configured on this node")).toBe(
     1,
   );
-}, 90_000);
+});
 
 test("a secret can be set on all nodes of a running cluster at once", async () => {
   const cluster = await startCluster({ masters: 3, replicas: 0 });
@@ -104,7 +105,7 @@ test("a secret can be set on all nodes of a running cluster at once", async () =
   const first = `127.0.0.1:${cluster.ports[0]}`;
   await redisCli(["--cluster", "call", first, "config", "set", SECRET, "old"]);
   await untilAnswered(cluster.ports, changedAtMs);
-}, 60_000);
+});
 
 test("a secret can be rotated node by node without any refused link", async () => {
   const cluster = await startCluster({ masters: 3, replicas: 0, config: { [SECRET]: "old" } });
@@ -122,4 +123,4 @@ test("a secret can be rotated node by node without any refused link", async () =
   // Check the log instead of the count of refused links, because only this warning indicates a wrong secret.
   // A connection may also close during its handshake when two nodes connect to each other at the same time.
   for (const node of cluster.nodes) expect(countInLog(node, "the peer does not know this node's")).toBe(0);
-}, 60_000);
+});

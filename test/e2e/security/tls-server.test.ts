@@ -11,6 +11,7 @@ import { RUNTIMES, slotmesh } from "../../support/install/runtimes.ts";
 import { type Server, start, startRedis7, startSlotmesh } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 import { type TestCertificate, TestCa, validDays } from "../../support/tls.ts";
+import { SHORT_DOWN_AFTER_MS } from "../../support/replication/sentinels.ts";
 
 const scope = fileScope();
 const ca = new TestCa(tempDir(scope));
@@ -187,7 +188,8 @@ test("a slotmesh sentinel and a Redis sentinel fail over TLS-only instances as n
   expect(await whoAmI(sentinels[0], { password: undefined })).toStartWith("-NOAUTH");
   for (const client of clients) await client.ok("SENTINEL", "DEBUG", "tilt-period", 100); // see shortenTilt
   await master.stop("SIGKILL");
-  for (const client of clients) await client.ok("SENTINEL", "SET", "m", "down-after-milliseconds", 1500);
+  for (const client of clients)
+    await client.ok("SENTINEL", "SET", "m", "down-after-milliseconds", SHORT_DOWN_AFTER_MS);
   for (const client of clients)
     await until(async () => (await client.text("INFO")).includes(`address=${replica.address}`));
   expect(await (await replica.connect()).ask("SET", "key", "new", "GET")).toBe("value");

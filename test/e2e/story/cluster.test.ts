@@ -6,6 +6,7 @@ import { eventually } from "../../support/eventually.ts";
 import { untilCaughtUp } from "../../support/replication/replication.ts";
 import type { Server } from "../../support/servers.ts";
 import { KEY_SLOT, runSlotmesh, untilHealthy } from "./steps.ts";
+import { DETECTION_MS } from "../../support/timeouts.ts";
 
 const scope = fileScope();
 
@@ -34,7 +35,7 @@ async function kill(shards: readonly Pair[], ...victims: readonly Server[]): Pro
   await Promise.all(victims.map((victim) => victim.stop("SIGKILL")));
   for (const server of shards.flatMap(({ master, replica }) => [master, replica]))
     if (server.child.isRunning)
-      await (await server.connect()).ok("CONFIG", "SET", "cluster-node-timeout", 2000);
+      await (await server.connect()).ok("CONFIG", "SET", "cluster-node-timeout", DETECTION_MS);
 }
 
 async function flagsOf(server: Server, observer: Server): Promise<readonly string[]> {

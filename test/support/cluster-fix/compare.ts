@@ -10,8 +10,8 @@ import { ATTEMPTS, retryOnGossipRace } from "./gossip-race.ts";
 import { SlotFixture } from "./slot-fixture.ts";
 import { FixtureCluster, type Kind, type Role } from "./fixture-cluster.ts";
 import { slotsOfTags, type Tag } from "./tags.ts";
+import { DETECTION_MS } from "../timeouts.ts";
 
-const NODE_TIMEOUT_MS = 2000;
 /** The node that redis-cli connects to. It is not the usual source (A) or target (B) of a migration. */
 export const ENTRY = "C";
 const SLOTS = { A: "0-5460", B: "5461-10922", C: "10923-16379", D: "16380-16383" };
@@ -38,7 +38,7 @@ export interface Clusters {
 async function startClusters(scope: Scope, mixes: readonly ClusterMix[]): Promise<Clusters> {
   const all = [["redis", "redis"], ...mixes] as const;
   const clusters: FixtureCluster[] = [];
-  for (const make of all) clusters.push(await FixtureCluster.start(scope, rolesOf(make), NODE_TIMEOUT_MS));
+  for (const make of all) clusters.push(await FixtureCluster.start(scope, rolesOf(make), DETECTION_MS));
   const [reference, ...subjects] = clusters;
   return { reference: reference!, subjects };
 }

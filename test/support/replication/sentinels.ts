@@ -63,7 +63,8 @@ export async function startReplicated(
  * cause unwanted failovers.
  */
 export const LONG_DOWN_AFTER_MS = 15_000;
-export const SHORT_DOWN_AFTER_MS = 1000;
+/** The value once the master is dead. It also applies to the replicas, so it must outlast a stall. */
+export const SHORT_DOWN_AFTER_MS = 3000;
 /**
  * Timeout for waiting on sentinels. A sentinel that stalls for two seconds enters TILT mode and does nothing
  * for 30 seconds.

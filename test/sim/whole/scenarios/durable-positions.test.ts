@@ -126,6 +126,26 @@ describe("two nodes of three accept writes", () => {
     },
   );
 
+  bedScenario("if the link of the only in-sync replica drops", ALWAYS, async (bed) => {
+    const writer = await outdateReplica(bed);
+    await bed.must("r0a", "CLIENT KILL TYPE master");
+    expect(await writer.untilAcked(PROGRESS_MS)).toBe("m0");
+  });
+
+  bedScenario("after the master has crashed and restarted at once", ALWAYS, async (bed) => {
+    const writer = await outdateReplica(bed);
+    bed.kill("m0");
+    bed.restart("m0");
+    await writer.untilAcked(PROGRESS_MS);
+  });
+
+  bedScenario("after a planned failover to the only in-sync replica", ALWAYS, async (bed) => {
+    const writer = await outdateReplica(bed);
+    await bed.must("r0a", "CLUSTER FAILOVER");
+    await bed.until(() => bed.isMaster("r0a"), PROGRESS_MS);
+    expect(await writer.untilAcked(PROGRESS_MS)).toBe("r0a");
+  });
+
   bedScenario("after the only in-sync replica has replaced its master alone", ALWAYS, async (bed) => {
     const writer = await outdateReplica(bed);
     bed.kill("m0");

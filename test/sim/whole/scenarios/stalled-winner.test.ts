@@ -38,6 +38,19 @@ for (const [nodeTimeoutMs, master] of [
     },
   );
 
+bedScenario(
+  "a winner that stalls loses no write if its master is the only voter",
+  { replicas: [1] },
+  async (bed) => {
+    const writer = await SetWriter.start(bed, 0, 200);
+    await bed.must("r0a", "CLUSTER FAILOVER");
+    await stallWinner(bed, STALL_MS);
+    await bed.sim.sleep(STALL_MS + 1000);
+    await bed.cluster.untilHealthy();
+    await writer.untilAcked(1000);
+  },
+);
+
 bedScenario("a master overrules a winner that has died", layoutWith({}), async (bed) => {
   const writer = await SetWriter.start(bed, 0, 200);
   await bed.must("r0a", "CLUSTER FAILOVER");
