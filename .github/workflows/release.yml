@@ -15,7 +15,7 @@ defaults:
 jobs:
   build:
     runs-on: ubuntu-24.04
-    timeout-minutes: 30
+    timeout-minutes: 120
     steps:
       - uses: actions/checkout@v6
         with:
@@ -32,6 +32,11 @@ jobs:
         run: |
           tags=$(gh api --paginate "repos/$GITHUB_REPOSITORY/tags" --jq '.[].name')
           test "$GITHUB_REF_NAME" = "$(grep -E '^v[0-9.]+$' <<<"$tags" | sort --version-sort | tail -n 1)"
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
+      - run: .ci/run install
       - run: npx -y bun@1.5.0 run release --repository "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY.git"
       - uses: actions/upload-artifact@v6
         with:

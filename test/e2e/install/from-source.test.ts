@@ -18,6 +18,7 @@ import { commitAll, copyFromCheckout, SOURCES } from "../../support/install/repo
 import { provideDeno } from "../../support/install/runtimes.ts";
 import { redisCli, ROOT } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
+import { longTest } from "../../support/repetitions.ts";
 
 const scope = fileScope();
 const dir = tempDir(scope);
@@ -30,7 +31,7 @@ beforeAll(async () => {
 });
 
 // package-managers.test.ts covers the other package managers.
-test(
+longTest(
   "`bun add --trust` of a git URL provides the command line and the library",
   async () => {
     const project = `${dir}/project`;
@@ -62,7 +63,7 @@ test.each([
   expect(readdirSync(root)).toEqual(before);
 });
 
-test(
+longTest(
   "Deno runs a server in a fresh clone",
   async () => {
     await succeeds(["git", "clone", REPOSITORY, "clone"], dir);

@@ -78,7 +78,7 @@ describe("openServer keeps its data after SIGKILL", () => {
     ["--format=esm --minify --keep-names", "app.mjs"],
   ];
 
-  test.each(variants(BUNDLES, 0, 3))("bundled by esbuild %s from %s", async (flags, entry) => {
+  test.each(variants(BUNDLES, 3))("bundled by esbuild %s from %s", async (flags, entry) => {
     const dir = await install(["esbuild"], APP);
     const bundle = flags.includes("esm") ? "bundle.mjs" : "bundle.cjs";
     const args = `${entry} --bundle --platform=node ${flags} --outfile=${bundle}`.split(" ");
@@ -87,14 +87,14 @@ describe("openServer keeps its data after SIGKILL", () => {
     await expectDurable(["node", bundle], dir);
   });
 
-  test("in an executable from bun build --compile", async () => {
+  longTest("in an executable from bun build --compile", async () => {
     const dir = await install([], APP);
     await succeeds([process.execPath, "build", "--compile", "app.mjs", "--outfile=app"], dir);
     uninstall(dir);
     await expectDurable([`${dir}/app`], dir);
   });
 
-  test("in a Next.js production build", () => expectDurableInNext(), 2 * INSTALL_MS);
+  longTest("in a Next.js production build", () => expectDurableInNext(), 2 * INSTALL_MS);
   longTest("in a Next.js build by webpack", () => expectDurableInNext("--webpack"), 2 * INSTALL_MS);
 });
 

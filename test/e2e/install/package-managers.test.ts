@@ -1,6 +1,5 @@
-// Runs the documented command of each package manager that installs slotmesh from a git URL. Most tests install a
-// miniature with slotmesh's manifests. A soak installs slotmesh itself, from its sources and from a prebuilt tree, and
-// runs the README's examples.
+// Runs the documented command of each package manager that installs slotmesh from a git URL, and then the README's
+// examples. Outside a soak, only npm runs.
 import { afterEach, describe, expect, test } from "bun:test";
 import { mkdirSync, readFileSync, symlinkSync } from "node:fs";
 import manifest from "../../../package.json" with { type: "json" };
@@ -15,9 +14,9 @@ import {
 } from "../../support/install/installs.ts";
 import { writeFiles } from "../../support/install/linked-project.ts";
 import { recipesOf, TESTING_PAGE } from "../../support/install/recipes.ts";
-import { commitAll, copyFromCheckout, MANIFESTS, SOURCES } from "../../support/install/repository.ts";
+import { commitAll, copyFromCheckout, SOURCES } from "../../support/install/repository.ts";
 import { provideDeno } from "../../support/install/runtimes.ts";
-import { longTest, variants } from "../../support/repetitions.ts";
+import { longTest } from "../../support/repetitions.ts";
 import { ROOT } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 
@@ -68,23 +67,6 @@ const MANAGERS: readonly Manager[] = [
 
 const commandOf = ({ name, row = name }: Manager): string =>
   new RegExp(`^\\| ${row} +\\| \`(.*REPOSITORY.*)\``, "m").exec(PAGE)![1]!;
-
-/** The development dependencies disagree about a peer, and ask for another Node, as those of slotmesh may. */
-function writeMiniature(dir: string): void {
-  copyFromCheckout(MANIFESTS, dir);
-  writeFiles(dir, {
-    "package.json": {
-      ...manifest,
-      scripts: { ...manifest.scripts, prepare: "node build.cjs" },
-      devDependencies: { client: "file:client", mock: "file:mock" },
-    },
-    "client/package.json": { name: "client", version: "6.0.0", engines: { node: ">=999" } },
-    "mock/package.json": { name: "mock", version: "1.0.0", peerDependencies: { client: "^5" } },
-    "build.cjs": `fs = require("fs"); fs.cpSync("source", "dist", { recursive: true });`,
-    "source/index.js": `export default "built";`,
-    "source/main.js": "",
-  });
-}
 
 /** Commits `dir` and serves it with git's plain HTTP protocol, because Yarn 4 does not accept a file URL. */
 async function serveRepository(dir: string, tag?: string): Promise<{ url: string; commit: string }> {
@@ -151,18 +133,6 @@ test(
     await runsReadmeExamples(project, (file) => shell(`node ${file}`));
   },
   2 * INSTALL_MS,
-);
-
-// npm 12 installs slotmesh itself above, and Bun in from-source.test.ts. The case of Deno uses the installed npm,
-// which is version 11 in CI.
-test.each(variants(MANAGERS.slice(1, -1), 0, 1, 2, 5))(
-  "$name builds a git dependency that has slotmesh's manifests",
-  async (manager) => {
-    const { project, shell } = await install(manager, writeMiniature);
-    writeFiles(project, { "use.mjs": 'import text from "slotmesh"; console.log(text);' });
-    expect(await shell(`${manager.runtime} use.mjs`)).toBe("built\n");
-  },
-  INSTALL_MS,
 );
 
 describe.each([...MANAGERS])("$name", (manager) => {

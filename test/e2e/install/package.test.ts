@@ -123,20 +123,11 @@ test("all public declarations are documented", async () => {
 });
 
 describe("a fresh project installs the package and passes its tests", () => {
-  const representatives = new Set([
-    "vitest 4",
-    "jest with jsdom",
-    "jest 26",
-    "bundled by esbuild as cjs",
-    "bundled by vite as esm",
-    "bundled by webpack@5.98 as cjs",
-    "types, node16",
-    "types of the fixtures, node16",
-  ]);
-  const samples = projects(provideDeno(), process.execPath).filter(
+  const representatives = new Set(["docs/examples/vitest-bullmq", "types, node16"]);
+  const samples = [...EXAMPLES, ...projects(provideDeno(), process.execPath)].filter(
     ({ name }) => IS_LONG_RUN || representatives.has(name),
   );
-  test.each([...EXAMPLES, ...samples].map((project) => [project.name, project] as const))(
+  test.each(samples.map((project) => [project.name, project] as const))(
     "%s",
     async (_, project) => {
       await succeeds(project.command, await install(project));

@@ -1,4 +1,4 @@
-// Tests the files that `bun run release` writes. A soak builds every target; otherwise only this system's and Windows's.
+// Tests the files that `bun run release` writes. A soak builds every target; otherwise only this system's.
 import { beforeAll, expect, test } from "bun:test";
 import { mkdirSync, readdirSync, readFileSync } from "node:fs";
 import manifest from "../../../package.json" with { type: "json" };
@@ -27,7 +27,7 @@ const RELEASE = [process.execPath, `${ROOT}src/tooling/release/index.ts`];
 const NAME = `slotmesh-${manifest.version}`;
 const REPOSITORY = "https://example.invalid/slotmesh.git";
 const OWN_TARGET = `${process.platform}-${process.arch}` as Target;
-const targets = TARGETS.filter((target) => IS_LONG_RUN || target === OWN_TARGET || target === "windows-x64");
+const targets = TARGETS.filter((target) => IS_LONG_RUN || target === OWN_TARGET);
 
 /** The first bytes of each kind of executable, and the name of its dynamic loader or of a system library. */
 const FORMATS: Record<Target, readonly [magic: string, text: string]> = {

@@ -5,8 +5,8 @@ import { readFileSync } from "node:fs";
 import { withAdHocSignature } from "../../../src/tooling/mach-o-signature.ts";
 import { provideRuntime } from "../../../src/tooling/targets.ts";
 import { fileScope } from "../../support/cleanup.ts";
-import { INSTALL_MS, succeeds } from "../../support/install/installs.ts";
-import { variants } from "../../support/repetitions.ts";
+import { succeeds } from "../../support/install/installs.ts";
+import { longTest } from "../../support/repetitions.ts";
 import { ROOT } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 
@@ -50,13 +50,10 @@ test.each([8192, 8208])("a program of %d bytes gets a valid signature", (codeByt
 });
 
 // slotmesh signs the executable for x64. Bun signs the one for arm64.
-test.each(variants(["darwin-x64", "darwin-arm64"] as const, 0))(
-  "the executable for %s has a valid signature",
-  async (target) => {
+for (const target of ["darwin-x64", "darwin-arm64"] as const)
+  longTest(`the executable for ${target} has a valid signature`, async () => {
     const path = `${tempDir(scope)}/slotmesh`;
     await succeeds([process.execPath, "run", "build:exe", path, "--target", target], ROOT);
     expectValidSignature(readFileSync(provideRuntime(target)));
     expectValidSignature(readFileSync(path));
-  },
-  INSTALL_MS,
-);
+  });

@@ -1,5 +1,6 @@
 // Runs unchanged clients under each test runner, first with only the set-up line, in processes that may use no
-// socket, and then with a set-up file, beside a real redis-server.
+// socket, and then with a set-up file, beside a real redis-server. Of the runners for Node, only Vitest runs outside a
+// soak.
 import { beforeAll, describe, expect, test } from "bun:test";
 import { cpSync, readdirSync } from "node:fs";
 import { fileScope } from "../../support/cleanup.ts";
@@ -10,7 +11,7 @@ import { hasOldestNode, OLDEST_NODE } from "../../support/install/runtime-versio
 import { provideDeno } from "../../support/install/runtimes.ts";
 import { startWitness } from "../../support/intercept/witness.ts";
 import { run } from "../../support/process.ts";
-import { repetitions, variants } from "../../support/repetitions.ts";
+import { IS_LONG_RUN, longTest, repetitions, variants } from "../../support/repetitions.ts";
 import { ROOT } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 
@@ -131,19 +132,9 @@ const inJsdom = (runner: string): string => `/** @${runner}-environment jsdom */
 
 beforeAll(async () => {
   witness = await startWitness(scope);
-  const dependencies = dependenciesOf([
-    "bullmq",
-    "ioredis",
-    "iovalkey",
-    "redis",
-    "jest",
-    "jest-environment-jsdom",
-    "jsdom",
-    "vitest",
-    "mocha",
-    "msw",
-    "nock",
-  ]);
+  const packages = ["bullmq", "ioredis", "iovalkey", "redis", "jsdom", "vitest"] as const;
+  const others = ["jest", "jest-environment-jsdom", "mocha", "msw", "nock"] as const;
+  const dependencies = dependenciesOf(IS_LONG_RUN ? [...packages, ...others] : packages);
   writeFiles(cwd, {
     "package.json": JSON.stringify({ dependencies, jest: { setupFiles: ["slotmesh/intercept"] } }),
     "vitest.config.mjs": `export default { test: { setupFiles: ["slotmesh/intercept"] } };`,
@@ -253,11 +244,7 @@ describe.each(nodesFor(INSTALLED))("under $name", ({ node }) => {
       "12 passed",
     ],
     ["Vitest", [...VITEST_RUN, "vitest-", "--pool=forks"], "7 passed"],
-    [
-      "Vitest with threads",
-      [...VITEST_RUN, ...repetitions(["vitest-timers", "vitest-early"], ["vitest-"]), "--pool=threads"],
-      repetitions("2 passed", "7 passed"),
-    ],
+    ["Vitest with threads", [...VITEST_RUN, "vitest-", "--pool=threads"], "7 passed"],
     [
       "node:test",
       ["--import=slotmesh/intercept", ...NODE, "node-clients.test.mjs", "node-timers.test.js"],
@@ -265,7 +252,7 @@ describe.each(nodesFor(INSTALLED))("under $name", ({ node }) => {
     ],
     ["Mocha", [...MOCHA, "--require=slotmesh/intercept", "mocha-clients.cjs"], "4 passing"],
   ];
-  test.each(variants(cases, 0, 1, 2, 3, 4, 5))(
+  test.each(variants(cases, 3))(
     "%s",
     (_, args, summary) => expectToPrint([node, ...args], summary, NO_SOCKETS),
     INSTALL_MS,
@@ -279,14 +266,16 @@ describe.each(nodesFor(OLDEST))("under $name", ({ node }) => {
     ["node:test", ["--require=./configure.cjs", ...NODE, "configured-node.mjs"], "# pass 2"],
     ["Mocha", [...MOCHA, ...setUpFiles("--require"), "configured-mocha.mjs"], "2 passing"],
   ];
-  test.each(variants(cases, 0, 1, 3))(
+  test.each(variants(cases, 1))(
     "%s with a set-up file",
     (_, args, summary) => expectToPrint([node, ...args], summary),
     INSTALL_MS,
   );
 
   // nock needs the real `connect` for its own sockets.
-  test("nock and MSW can start and stop in any order", () => expectToPrint([node, "http-mocks.mjs"], "done"));
+  longTest("nock and MSW can start and stop in any order", () =>
+    expectToPrint([node, "http-mocks.mjs"], "done"),
+  );
 });
 
 test.each([
@@ -295,8 +284,9 @@ test.each([
   ["bun test with a set-up file", [...BUN, "--config=configured.toml", "configured-jest"], " 4 pass"],
 ])("%s", (_, command, summary) => expectToPrint(command, summary), INSTALL_MS);
 
-test("under Jest, a worker that cannot be preloaded is reported", async () =>
-  expect(await succeeds(["node", ...JEST, "/unshared-"], cwd)).toContain("cannot preload this worker"));
+longTest("under Jest, a worker that cannot be preloaded is reported", async () =>
+  expect(await succeeds(["node", ...JEST, "/unshared-"], cwd)).toContain("cannot preload this worker"),
+);
 
 test("deno test with a set-up file", () =>
   expectToPrint(

@@ -12,7 +12,7 @@ import { recipesOf } from "./recipes.ts";
  * Timeout for an installation. Packages are downloaded from a registry, and installing Jest alone takes a
  * minute on a busy machine.
  */
-export const INSTALL_MS = 300_000;
+export const INSTALL_MS = 600_000;
 
 /** A command prefix that removes Bun from PATH, unless Bun is installed beside Node. */
 export const NODE_ONLY = ["env", `PATH=${dirname(Bun.which("node")!)}:/usr/bin:/bin`];

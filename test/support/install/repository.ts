@@ -4,7 +4,7 @@ import { ROOT } from "../servers.ts";
 import { succeeds } from "./installs.ts";
 
 /** The files that decide how a package manager builds a git dependency. */
-export const MANIFESTS = [".npmrc", ".yarnrc", "bun.lock", "package-lock.json", "package.json"];
+const MANIFESTS = [".npmrc", ".yarnrc", "bun.lock", "package-lock.json", "package.json"];
 
 /** The files of a build. They include the compiled WebAssembly, so that the tests do not have to compile it. */
 export const SOURCES = [
