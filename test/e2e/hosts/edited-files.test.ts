@@ -10,6 +10,7 @@ import { slotmesh, TESTED_RUNTIME } from "../../support/install/runtimes.ts";
 import { freePortRun } from "../../support/ports.ts";
 import { type Child, run, spawn } from "../../support/process.ts";
 import { tempDir } from "../../support/temp.ts";
+import { variants } from "../../support/repetitions.ts";
 
 const scope = fileScope();
 const CLI = slotmesh(TESTED_RUNTIME);
@@ -70,7 +71,7 @@ test("servers keep their password, their AOF and their keys when the original fi
   expect(children[0]!.output.match(/overrides the cluster's .*/g)).toEqual(["overrides the cluster's hz"]);
 });
 
-test.each(["an ACL file", "user lines", "requirepass"])(
+test.each(variants(["an ACL file", "user lines", "requirepass"], 0, 2))(
   "a host with %s restarts and adds a node with the second rotation of a password, although its files have the first",
   async (form) => {
     const [port, dir] = [await freePortRun(2), tempDir(scope)];

@@ -40,7 +40,8 @@ test("short programs that run together get no error, and each command runs once"
   expect(await server.command("GET", "n")).toBe(String(50 * laneCount * jobCount));
 });
 
-describe.each([...RUNTIMES])("under %s", (runtime) => {
+// processes.test.ts has a takeover under each runtime.
+describe.each(variants(RUNTIMES, 2))("under %s", (runtime) => {
   test("a pipeline, a blocked call and ioredis continue through each orderly end", async () => {
     const options = await newOptions();
     const ends = [
@@ -53,7 +54,7 @@ describe.each([...RUNTIMES])("under %s", (runtime) => {
       while (!globalThis.isDone) (globalThis.replies ??= []).push(await server.command("INCR", "n"));
     })))`;
     let owner = new Opener(scope, options, runtime);
-    for (const end of runtime === "node" ? ends : variants(ends, 1)) {
+    for (const end of ends) {
       await owner.command("FLUSHALL");
       const client = new Redis(await owner.url, { retryStrategy: () => 10, maxRetriesPerRequest: null });
       client.on("error", () => {});
@@ -85,9 +86,7 @@ describe.each([...RUNTIMES])("under %s", (runtime) => {
     }
     await owner.finish();
   });
-});
 
-describe.each(variants(RUNTIMES, 2))("under %s", (runtime) => {
   test("a process that was busy during the end sends its calls to the next server", async () => {
     const options = await newOptions();
     const owner = new Opener(scope, options, runtime);
@@ -335,39 +334,27 @@ test("settings and users last until the last process has closed the directory", 
   await fresh.finish();
 });
 
-test("a blocked XREAD gets an entry that reaches the next server first", async () => {
+test("a blocked XREAD or TS.READ gets an entry that reaches the next server first", async () => {
   const options = await newOptions();
   const owner = new Opener(scope, options);
   await owner.command("XADD", "old", "1-1", "field", "value");
+  await owner.command("TS.ADD", "old series", 10, 1);
   const frozen = new Opener(scope, options);
   await frozen.evaluate(
     'void (globalThis.read = server.command("XREAD", "BLOCK", 0, "STREAMS", "old", "new", "$", "$"))',
   );
-  await eventually(async () => String(await owner.command("INFO")).includes("blocked_clients:1"));
+  await frozen.evaluate(
+    'void (globalThis.reads = ["old series", "new series"].map((key) => server.command("TS.READ", key, "$", "BLOCK", 0, 1)))',
+  );
+  await eventually(async () => String(await owner.command("INFO")).includes("blocked_clients:3"));
   frozen.child.kill("SIGSTOP");
   await owner.finish();
   await using next = await openServer(options);
   await next.command("XADD", "new", "2-1", "field", "value");
+  await next.command("TS.ADD", "old series", 11, 2);
+  await next.command("TS.ADD", "new series", 0, 3);
   frozen.child.kill("SIGCONT");
   expect(await frozen.evaluate("read")).toEqual([["new", [["2-1", ["field", "value"]]]]]);
-  await frozen.finish();
-});
-
-test("a blocked TS.READ gets a sample that reaches the next server first", async () => {
-  const options = await newOptions();
-  const owner = new Opener(scope, options);
-  await owner.command("TS.ADD", "old", 10, 1);
-  const frozen = new Opener(scope, options);
-  await frozen.evaluate(
-    'void (globalThis.reads = ["old", "new"].map((key) => server.command("TS.READ", key, "$", "BLOCK", 0, 1)))',
-  );
-  await eventually(async () => String(await owner.command("INFO")).includes("blocked_clients:2"));
-  frozen.child.kill("SIGSTOP");
-  await owner.finish();
-  await using next = await openServer(options);
-  await next.command("TS.ADD", "old", 11, 2);
-  await next.command("TS.ADD", "new", 0, 3);
-  frozen.child.kill("SIGCONT");
   expect(await frozen.evaluate("Promise.all(reads)")).toEqual([[[11, "2"]], [[0, "3"]]]);
   await frozen.finish();
 });

@@ -3,22 +3,18 @@ import { test } from "bun:test";
 import { FAULTS } from "../../../support/embed/workers/faults.ts";
 import { runWorkers } from "../../../support/embed/workers/scenario.ts";
 import { nodeCluster } from "../../../support/embed/workers/supervisors.ts";
-import { type Runtime, RUNTIMES } from "../../../support/install/runtimes.ts";
+import { RUNTIMES } from "../../../support/install/runtimes.ts";
 import { seeded } from "../../../support/random.ts";
-import { repetitions } from "../../../support/repetitions.ts";
+import { repetitions, variants } from "../../../support/repetitions.ts";
 import { TEST_TIMEOUT_MS } from "../../../support/timeouts.ts";
 
 /** Each terminated worker costs a process start, so only a soak injects every fault under every runtime. */
-const BRIEF_FAULTS: Record<Runtime, readonly string[]> = {
-  bun: ["SIGTERM to the server"],
-  deno: ["kill the server while a standby is frozen"],
-  node: ["restart a standby while the server is frozen", "reload all workers"],
-};
+const BRIEF_FAULTS = ["kill the server while a standby is frozen", "reload all workers"];
 
-test.each([...RUNTIMES])(
+test.each(variants(RUNTIMES, 2))(
   "under %s, workers that are killed, frozen and reloaded lose no acknowledged write",
   (runtime) => {
-    const faults = repetitions(BRIEF_FAULTS[runtime], Object.keys(FAULTS));
+    const faults = repetitions(BRIEF_FAULTS, Object.keys(FAULTS));
     return seeded((random) => runWorkers(nodeCluster(runtime), random, faults.keys(), faults));
   },
   TEST_TIMEOUT_MS,
