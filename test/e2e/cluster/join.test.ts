@@ -52,7 +52,7 @@ test("join forms a cluster from empty nodes, and a second join changes nothing",
   const again = await join(opened, shape);
   expect(again.created).toBe(false);
   expect(again.view.nodes.map(({ id }) => id).toSorted()).toEqual(view.nodes.map(({ id }) => id).toSorted());
-}, 120_000);
+});
 
 test("join completes a partly formed cluster", async () => {
   const servers = await startNodes(3);
@@ -66,10 +66,10 @@ test("join completes a partly formed cluster", async () => {
   const master = view.nodes.find(({ port }) => port === servers[0]!.port);
   expect(master?.slots).toEqual([{ start: 0, end: 16383 }]);
   expect(view.nodes.filter(({ masterId }) => masterId === master?.id).length).toBe(2);
-}, 120_000);
+});
 
 test("join reports the unmet condition on timeout", async () => {
   const opened = await connect(await startNodes(1));
   const joining = join(opened, { masters: 2, timeoutMs: 300 });
   await expect(joining).rejects.toThrow(/not ready: .*8192 of 16384 slots/);
-}, 120_000);
+});

@@ -37,7 +37,7 @@ describe.each(variants(ROLES, 1))("%s", (_, rotate) => {
     created = await createWithCli(servers, 1);
     nodes = await untilAgreed(ports, 60_000);
     await untilOk(ports);
-  }, 150_000);
+  });
 
   test("redis-cli creates the cluster and reports success", () => {
     expect(created).toContain("[OK] All nodes agree about slots configuration.");

@@ -48,7 +48,7 @@ describe("a cluster of slotmesh and redis-server nodes", () => {
     nodes = await untilAgreed(ports, 60_000);
     await untilOk(ports);
     await untilReplicating(nodes.filter(({ flags }) => flags.includes("slave")).map(({ port }) => port));
-  }, 150_000);
+  });
 
   test("a message published on any node is delivered once on every node", async () => {
     const listeners = await Promise.all(servers.map((server) => server.connect()));
@@ -215,7 +215,7 @@ describe.each(variants(PAIRS, 0, 1))("standalone: %s", (_, startMaster, startRep
     expect(await own.ask("PUBLISH", "news", "own")).toBe(1);
     expect(await messages(listeners[0]!, 1)).toEqual([["message", "news", "own"]]);
     await expectNoMore(listeners[1]!);
-  }, 120_000);
+  });
 });
 
 describe("one node", () => {

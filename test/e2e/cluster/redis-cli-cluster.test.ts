@@ -59,7 +59,7 @@ describe("a cluster of three masters and two spare nodes", () => {
       await fill(twin.server("a").port, KEYS_PER_ENCODING);
       return twin.readContents(MASTERS);
     });
-  }, 120_000);
+  });
 
   test("check, info and fix find no problems", async () => {
     expect(await twins.same("check @b")).toMatch(/\[OK\] 156 keys in 3 masters\.[^]*\(0\)/);

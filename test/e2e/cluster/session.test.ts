@@ -30,7 +30,7 @@ describe("redis-cli --cluster create on six nodes", () => {
     created = await createWithCli(servers, 1);
     nodes = await untilAgreed(ports);
     await untilOk(ports);
-  }, 120_000);
+  });
 
   const masters = (): NodeLine[] => nodes.filter(({ flags }) => flags.includes("master"));
   const ownerOf = (range: string): NodeLine => {

@@ -87,7 +87,7 @@ describe.each(variants(SOCKET_RUNTIMES, 0))("under %s", (runtime) => {
     requestValues(reader, count);
     expect(await wrongReplies(reader, count, length)).toEqual([]);
     expect(await middleClient.text("INFO", "stats")).toContain("sync_full:1\r\nsync_partial_ok:0\r\n");
-  }, 180_000);
+  });
 
   test("a full sync transfers a large value", async () => {
     const [master, replica] = await Promise.all([startServer({ rdbcompression: "no" }), startServer()]);
@@ -95,7 +95,7 @@ describe.each(variants(SOCKET_RUNTIMES, 0))("under %s", (runtime) => {
     const reader = await attachReplica(replica, master);
     requestValues(reader, 1);
     expect(await wrongReplies(reader, 1, QUEUED_BYTES)).toEqual([]);
-  }, 180_000);
+  });
 
   test("the proxy delivers every write that queued up for paused shards", async () => {
     const shards = await Promise.all([startRedis7(scope), startRedis7(scope)]);
@@ -118,7 +118,7 @@ describe.each(variants(SOCKET_RUNTIMES, 0))("under %s", (runtime) => {
     for (let i = 0; i < count; i++) expect((await client.read()).raw.toString()).toBe("+OK\r\n");
     requestValues(client, count);
     expect(await wrongReplies(client, count, length)).toEqual([]);
-  }, 180_000);
+  });
 
   test.each(variants([CHUNK_BYTES - 10, 8 * MIB], 0))(
     "the proxy keeps replies of %d bytes intact and in order for a client that reads late",

@@ -24,13 +24,13 @@ test("a thousand clients block on one list, and each is served once", async () =
   const got = (await Promise.all(replies)).map((reply) => (reply as readonly string[])[1]);
   expect(got.toSorted((a, b) => Number(a) - Number(b))).toEqual(elements.slice(0, 1000));
   expect(await pusher.ask("LRANGE", "l", 0, -1)).toEqual(elements.slice(1000));
-}, 120_000);
+});
 
 describe("pops by blocked clients are propagated to replicas", () => {
   test("redis-server replicates slotmesh", async () => {
     const [master, replica] = await Promise.all([startSlotmesh(scope, STANDALONE), startRedis7(scope)]);
     await seeded((random) => replicate(master, replica, random));
-  }, 120_000);
+  });
 
   test("slotmesh replicates redis-server", async () => {
     const [master, replica] = await Promise.all([
@@ -38,7 +38,7 @@ describe("pops by blocked clients are propagated to replicas", () => {
       startSlotmesh(scope, STANDALONE),
     ]);
     await seeded((random) => replicate(master, replica, random));
-  }, 120_000);
+  });
 });
 
 async function replicate(master: Server, replica: Server, random: Random): Promise<void> {

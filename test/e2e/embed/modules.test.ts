@@ -25,7 +25,7 @@ let cluster: EmbeddedCluster;
 beforeAll(async () => {
   cluster = await startCluster({ masters: 3, replicas: 1, config: { "cluster-node-timeout": 600_000 } });
   scope.defer(() => cluster.stop());
-}, 120_000);
+});
 
 beforeEach(async () => {
   await cluster.command("FLUSHALL");

@@ -51,7 +51,7 @@ describe("one cluster under three runtimes", () => {
     await untilReplicating(nodes.filter(({ flags }) => flags.includes("slave")).map(({ port }) => port));
     const commands = Array.from({ length: KEYS }, (_, i) => `set key:${i} value\n`).join("");
     await redisCli(["-c", "-p", ports[0]!], { stdin: commands });
-  }, 120_000);
+  });
 
   test("each node reports its runtime in INFO", async () => {
     const reported = await Promise.all(

@@ -17,7 +17,7 @@ describe("a cluster of three masters", () => {
 
   beforeAll(async () => {
     ({ servers, nodes } = await startCluster(scope, { ours: 3 }, 0));
-  }, 120_000);
+  });
 
   test("ioredis Cluster discovers the cluster from any seed node", async () => {
     for (const { port } of servers) {

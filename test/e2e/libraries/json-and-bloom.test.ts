@@ -39,7 +39,7 @@ describe.each([
 
   beforeAll(async () => {
     newClient = await start(scope);
-  }, 120_000);
+  });
 
   describe.each([2, 3] as const)("in RESP%d", (protocol) => {
     let client: ReturnType<typeof newClient>;

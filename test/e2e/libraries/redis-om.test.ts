@@ -35,7 +35,7 @@ describe("redis-om", () => {
       await server.stop();
     });
     await client.connect();
-  }, 120_000);
+  });
 
   test.each(["HASH", "JSON"] as const)("saves, finds and removes entities as %s", async (dataStructure) => {
     const trails = new Repository(new Schema(dataStructure, FIELDS, { dataStructure }), client);

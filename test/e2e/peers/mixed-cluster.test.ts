@@ -177,7 +177,7 @@ for (const peer of PEERS)
       contents = await readPortableContents(portsOf(masters()));
       shardIds = await Promise.all(masters().map(shardIdOf));
       for (const { master, replica } of [a, b, c]) await replica.client.ok("CLUSTER", "REPLICATE", master.id);
-    }, 120_000);
+    });
 
     test("replicas receive the data and the shard ID of their masters", async () => {
       expect(contents.digests.size).toBeGreaterThan(10 * FILLED_SLOTS.length);
@@ -364,5 +364,5 @@ for (const peer of PEERS)
         await untilOk(portsOf(masters()));
         await expectData(masters());
       }
-    }, 120_000);
+    });
   });

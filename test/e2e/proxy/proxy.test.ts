@@ -101,7 +101,7 @@ test("when a master dies under load, its shard recovers after the Sentinel failo
   expect(await reader.ask("GET", keys[0]!)).toBe(String(written[0]));
   master.close();
   await set.stop("SIGINT");
-}, 180_000);
+});
 
 test("requests to a hung shard time out without delaying requests to other shards", async () => {
   const shards = await Promise.all([0, 1].map(() => startRedis7(scope)));
@@ -290,10 +290,10 @@ test("cluster backend: clients without cluster support keep writing through resh
   await killed.stop("SIGKILL");
   const canWriteAllSlots = async (): Promise<boolean> =>
     (await client.reply("MSET", ...keys.flatMap((key) => [key, 1]))).value.kind !== "error";
-  await eventually(canWriteAllSlots, 60_000, "all slots accept writes again");
+  await eventually(canWriteAllSlots, "all slots accept writes again");
   load.isOver = true;
   await writer;
-}, 120_000);
+});
 
 test("cluster backend: requests pending on a hung master fail as soon as its replica is promoted", async () => {
   const { servers, nodes } = await startCluster(scope, { ours: 4, redis: 2 }, 1);
@@ -333,7 +333,7 @@ test("cluster backend: requests pending on a hung master fail as soon as its rep
   };
   expect(await eventually(readCount, "the new master serves")).toEqual(["1"]); // the proxy did not retry INCR
   process.kill(pid, "SIGCONT");
-}, 120_000);
+});
 
 test("cluster backend: a shard channel's subscriber is disconnected when its slot moves, and subscribes on the new owner", async () => {
   const { servers, nodes } = await startCluster(scope, { redis: 3 }, 0);
@@ -399,7 +399,7 @@ test("cluster backend: a transaction follows its keys during a key-by-key migrat
     from.close();
     to.close();
   }
-}, 60_000);
+});
 
 test.skipIf(!hasNutcracker)(
   "after a Sentinel failover, docs/operators/sentinel/nutcracker.sh reconfigures Twemproxy and the slotmesh proxy finds the new master itself",
@@ -467,4 +467,4 @@ test("several workers share the port, and a killed worker is replaced", async ()
   const worker = [...pids].find((pid) => pid !== proxy.child.pid)!;
   process.kill(worker, "SIGKILL");
   await eventually(haveSeen(3), "a new worker has replied");
-}, 120_000);
+});

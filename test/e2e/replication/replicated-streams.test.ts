@@ -59,7 +59,7 @@ for (const clients of variants([1, 16], 1)) {
       startRedis7(scope, NO_SYNC_DELAY),
     ]);
     await seeded((random) => checkReplication(ours, redis, random, clients));
-  }, 120_000);
+  });
 
   test(`slotmesh replicates a redis-server master with ${clients} concurrent writers`, async () => {
     const [ours, redis] = await Promise.all([
@@ -67,7 +67,7 @@ for (const clients of variants([1, 16], 1)) {
       startRedis7(scope, NO_SYNC_DELAY),
     ]);
     await seeded((random) => checkReplication(redis, ours, random, clients));
-  }, 120_000);
+  });
 }
 
 test("a slotmesh replica applies its master's writes even if strings exceed its own proto-max-bulk-len", async () => {
@@ -86,7 +86,7 @@ test("a slotmesh replica applies its master's writes even if strings exceed its 
   await untilSameOffset(master, replica);
   expect(await replica.ask("STRLEN", "ranges")).toBe(2_000_002);
   expect(await contents(replica)).toEqual(await contents(master));
-}, 60_000);
+});
 
 async function checkReplication(
   masterServer: Server,

@@ -138,7 +138,7 @@ describe.each(
     expect(stats).toContain("sync_full:1\r\n");
     expect(stats).toContain("sync_partial_ok:1\r\n");
     expect(await master.ask("WAIT", 1, 5000)).toBe(1);
-  }, 120_000);
+  });
 });
 
 test("a chain of slotmesh and redis-server replicas forwards the stream exactly, and a middle node can be promoted", async () => {
@@ -175,7 +175,7 @@ test("a chain of slotmesh and redis-server replicas forwards the stream exactly,
     );
     await expectSame(promoted, replica);
   }
-}, 120_000);
+});
 
 test("with replica-serve-stale-data no, a disconnected replica replies -MASTERDOWN until it is promoted", async () => {
   const [masterServer, replicaServer] = [
@@ -197,7 +197,7 @@ test("with replica-serve-stale-data no, a disconnected replica replies -MASTERDO
   ] as never);
   await replica.ok("REPLICAOF", "NO", "ONE");
   expect(await replica.ask("GET", "a")).toBe("1");
-}, 120_000);
+});
 
 test("min-replicas-to-write and WAIT count the connected replicas", async () => {
   const [masterServer, replicaServer] = [
@@ -231,7 +231,7 @@ test("min-replicas-to-write and WAIT count the connected replicas", async () => 
     async () => (await master.ask("SET", "a", "2")) === "-NOREPLICAS Not enough good replicas to write.",
     "the master rejects writes again",
   );
-}, 120_000);
+});
 
 test("a replica authenticates to its master with masterauth", async () => {
   const masterServer = await startRedis7(scope, { "repl-diskless-sync-delay": 0 }, { password: "secret" });
@@ -240,7 +240,7 @@ test("a replica authenticates to its master with masterauth", async () => {
   const replicaServer = await start("ours", { masterauth: "secret" });
   const replica = await attachReplica(replicaServer, masterServer);
   expect(await replica.ask("GET", "a")).toBe("1");
-}, 120_000);
+});
 
 test.each(variants(SOCKET_RUNTIMES, 0))(
   "under %s, a replica that does not read is disconnected at its output buffer limit, and the next replica syncs",
@@ -289,7 +289,7 @@ test("a slotmesh replica handles MULTI/EXEC and PUBLISH from a redis-server mast
   ]);
   await expectSame(master, replica);
   expect(await replica.ask("MGET", "a", "b")).toEqual(["1", "5"]);
-}, 120_000);
+});
 
 test("an unknown command in the replication stream breaks the link and is logged", async () => {
   const id = "6".repeat(40);
@@ -305,7 +305,7 @@ test("an unknown command in the replication stream breaks the link and is logged
     () => server.child.output.includes("the unknown command 'MYMODULE1'"),
     "the reason is logged",
   );
-}, 120_000);
+});
 
 test("a replica keeps its data if an RDB transfer is truncated or corrupt", async () => {
   const id = "5".repeat(40);
@@ -340,4 +340,4 @@ test("a replica keeps its data if an RDB transfer is truncated or corrupt", asyn
   expect(master.psyncRequests.slice(1).map((line) => line.split(" ")[1] === id)).toEqual([false, false]);
   await replica.must("REPLICAOF", "NO", "ONE");
   expect((await replicationInfo(replica)).get("master_replid2")).toBe(id);
-}, 120_000);
+});

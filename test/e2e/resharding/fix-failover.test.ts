@@ -56,7 +56,7 @@ beforeAll(async () => {
   for (const { nodes } of clusters)
     for (const node of nodes) if (node.role.replicaOf !== undefined) await allowFailover(node, false);
   tags = await slotsOfTags(clusters[0]!.node("A").client, 20_000);
-}, 120_000);
+});
 
 /**
  * Allows or forbids automatic failover for a replica. Only the replica under test may fail over, because
@@ -258,7 +258,7 @@ describe("a failover during a reshard under load loses no key", () => {
           throw new Error(cluster.named(reshard.output));
         return (await keysAt(target, moving.slots)) > quarter;
       };
-      await eventually(hasMoved, 40_000, "a quarter of the keys have moved");
+      await eventually(hasMoved, "a quarter of the keys have moved");
       // As in Redis, killing the target loses the keys that the target has not replicated yet. Pause redis-cli
       // until the target's replica has caught up.
       const pausesReshard = trigger !== "a manual failover" && failingShard === "B";

@@ -40,7 +40,7 @@ beforeAll(async () => {
   for (const server of started) servers.set(server.port, server);
   await createWithCli(started, 1);
   await untilHealthy();
-}, 60_000);
+});
 
 async function untilHealthy(): Promise<readonly NodeLine[]> {
   const ports = [...servers.keys()];

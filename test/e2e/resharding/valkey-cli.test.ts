@@ -23,7 +23,7 @@ beforeAll(async () => {
     const client = await server.connect();
     nodes.push({ client, id: String(await client.ask("CLUSTER", "MYID")), port: server.port });
   }
-}, 60_000);
+});
 
 test("a slot migrates key by key", async () => {
   const [source, target] = [nodes[0]!, nodes[1]!];

@@ -44,7 +44,7 @@ describe.each(variants(["bun", "node"] as const, 0))("under %s", (runtime) => {
       "LOAD",
       library("kept", "return redis.call('get', key)", "local key = 'kept'"),
     );
-  }, 60_000);
+  });
 
   async function expectIntact(): Promise<void> {
     expect(await client.ask("EVALSHA", sha, 0)).toBe("value");

@@ -63,7 +63,7 @@ beforeAll(async () => {
   ports.proxy = (await cluster.proxy()).port;
   ports.node = cluster.nodes[0]!.port;
   await (await connect("blog", ports.node)).ok("SET", "secret", "blog");
-}, 60_000);
+});
 
 describe.each(["proxy", "node"] as const)("connected to the %s", (place) => {
   test("an application cannot reach another database", async () => {

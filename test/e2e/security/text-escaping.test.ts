@@ -82,12 +82,12 @@ test("Sentinels find each other under a non-ASCII master name, and report it as 
   ]);
   const client = await sentinel.connect();
   const info = async (): Promise<string> => (await client.reply("INFO", "sentinel")).raw.toString();
-  await eventually(async () => (await info()).includes("sentinels=2"), 40_000, "the other Sentinel is found");
+  await eventually(async () => (await info()).includes("sentinels=2"), "the other Sentinel is found");
   expect(await info()).toContain(`master0:name=${name},status=`);
   await sentinel.child.waitForOutput(`+monitor master ${name} 127.0.0.1`);
   await client.ok("SENTINEL", "MONITOR", "x,status=odown\r\nrole:master", "127.0.0.1", master.port, 2);
   expect(await info()).toContain("master1:name=x_status=odown  role:master,status=ok,");
-}, 60_000);
+});
 
 test("the proxy returns a non-ASCII shard name as UTF-8, in errors and in INFO", async () => {
   // The low bytes of U+010D and U+010A are CR and LF. Encoding the name as Latin-1 would therefore inject a

@@ -96,7 +96,7 @@ test("redis-cli --tls creates, reshards and fails over a mixed TLS-only cluster 
   await untilConsistent();
   const values = await cli(bun, keys.map((key) => `GET ${key}`).join("\n"));
   expect([...values.match(/value:.*/g)!]).toEqual(keys.map((key) => `value:${key}`));
-}, 180_000);
+});
 
 test("with both ports, each client is sent to the port of its own kind", async () => {
   const [ownPlain, otherPlain, announced] = (await freePorts(3)) as [number, number, number];

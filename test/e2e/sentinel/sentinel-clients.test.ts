@@ -97,4 +97,4 @@ test("ioredis and node-redis keep writing through a failover and read their writ
   for (const each of load) await each.end();
   const promoted = await servers.find((server) => server.port === port)!.connect();
   expect(await promoted.ask("DBSIZE")).toBe(KEYS * writers.length);
-}, 180_000);
+});

@@ -75,7 +75,7 @@ test("slotmesh cluster --sentinels: a killed master is failed over, and a restar
   expect(await masterPort(await open(sentinelPort + 1))).toBe(port + 2);
   await again.child.waitForOutput(`replica of ${port + 2}`);
   await again.child.stop("SIGTERM");
-}, 180_000);
+});
 
 test("a crashed master is restarted after its replica is promoted, and no key is lost", async () => {
   const flags = { requirepass: "a secret", "enable-debug-command": "yes", dir: tempDir(scope) };
@@ -95,7 +95,7 @@ test("a crashed master is restarted after its replica is promoted, and no key is
   expect(await (await connect(port)).ask("DBSIZE")).toBe(20);
   expect((await (await connect(port + 1)).text("INFO", "replication")).includes("role:master")).toBe(true);
   await child.stop("SIGINT");
-}, 180_000);
+});
 
 test("startSentinels resolves after discovery is complete, and SIMULATE-FAILURE crashes only one sentinel", async () => {
   const crashed: number[] = [];
@@ -127,7 +127,7 @@ test("startSentinels resolves after discovery is complete, and SIMULATE-FAILURE 
   await eventually(() => crashed.length === 1, "the sentinel has crashed");
   expect(crashed).toEqual([first!.port]);
   expect(await masterPort(await open(set.sentinels[1]!.port, "secret"))).toBe(set.masters[0]!.port);
-}, 120_000);
+});
 
 test("sentinels accept the servers' users, and a restricted user cannot reconfigure them", async () => {
   const users = { default: "off", app: "on >app-password ~* &* +@all -@dangerous" };

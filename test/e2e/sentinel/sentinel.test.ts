@@ -133,7 +133,7 @@ test("SENTINEL FAILOVER switches the master, and a later failover completes alth
   await eventually(() => !first!.child.isRunning, SENTINEL_TIMEOUT_MS, "the leader crashes");
   for (const client of voters) await client.ok("SENTINEL", "SET", MASTER, "quorum", 2);
   await untilSwitched(left, port);
-}, 210_000);
+});
 
 test("a sentinel restarts after kill -9 with the same ID and learns of the failover that it missed", async () => {
   const servers = await startReplicated(scope, [SERVER, SERVER]);
@@ -148,7 +148,7 @@ test("a sentinel restarts after kill -9 with the same ID and learns of the failo
   expect(await untilSwitched([restarted], servers[0]!.port)).toBe(port);
   const fields = await fieldsOf(await others[0]!.connect(), "master", MASTER);
   expect(fields.get("num-other-sentinels")).toBe("2");
-}, 210_000);
+});
 
 test("a sentinel writes its deleted configuration file again, for its owner only", async () => {
   const sentinel = await startSentinel(scope, "slotmesh", []);
@@ -219,4 +219,4 @@ test("notification and client-reconfig scripts receive events and the new master
   ])
     expect(events).toContain(event);
   expect(events).not.toContain("+slave"); // only warning-level events run the script
-}, 210_000);
+});

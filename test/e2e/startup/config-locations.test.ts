@@ -149,7 +149,7 @@ describe("a sentinel that is started outside its dir", () => {
       const sentinel = spawn(scope, [...SLOTMESH, "sentinel", file, ...flags], { cwd: dir });
       const events = join(data, "events");
       const logged = (): string => (existsSync(events) ? readFileSync(events, "utf8") : "");
-      await eventually(() => logged().endsWith("\n") || !sentinel.isRunning, 40_000, "the script has run");
+      await eventually(() => logged().endsWith("\n") || !sentinel.isRunning, "the script has run");
       expect(logged(), sentinel.output).toStartWith(`+monitor ${realpathSync(data)}\n`);
       expect(readFileSync(file, "utf8")).toContain(`sentinel notification-script m ${script}\n`);
     },

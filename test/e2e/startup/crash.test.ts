@@ -14,6 +14,7 @@ import { variants } from "../../support/repetitions.ts";
 import { SOURCE_MAIN } from "../../support/install/runtimes.ts";
 import { redisCli, MAIN, ROOT, start as startCommand, startSlotmesh } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
+import { DETECTION_MS } from "../../support/timeouts.ts";
 
 const scope = fileScope();
 const CRASH_EXIT_CODE = 70;
@@ -142,7 +143,7 @@ describe("slotmesh cluster", () => {
     const count = masters * (1 + replicas);
     const firstPort = await freePortRun(count);
     const shape = ["--masters", String(masters), "--replicas", String(replicas), "--port", String(firstPort)];
-    const directives = ["--cluster-node-timeout", "1000", "--enable-debug-command", "yes"];
+    const directives = ["--cluster-node-timeout", String(DETECTION_MS), "--enable-debug-command", "yes"];
     const command = [process.execPath, MAIN, "cluster", ...shape, ...directives, ...flags];
     const child = spawn(scope, command, { cwd: ROOT, group: true });
     await child.waitForOutput("ready in");
@@ -170,7 +171,7 @@ describe("slotmesh cluster", () => {
     const answers = (await ask(victim, (i) => `get key${i}`)).replaceAll(/^-> .*\n/gm, "");
     expect(answers).toBe(numbers.map((i) => `${i}\n`).join(""));
     expect((await child.stop("SIGINT")).code).toBe(0);
-  }, 120_000);
+  });
 
   test("promotes a replica without an election when too few masters can vote, and no key is lost", async () => {
     const { child, ports } = await start(1, 1);
@@ -186,7 +187,7 @@ describe("slotmesh cluster", () => {
     await untilReplicating([master]);
     for (const port of ports) expect((await redisCli(["-p", port, "dbsize"])).trim()).toBe("20");
     expect((await child.stop("SIGINT")).code).toBe(0);
-  }, 120_000);
+  });
 
   test("retries the restart of a node whose port is briefly in use", async () => {
     const { child, ports } = await start(1, 0);
@@ -217,7 +218,7 @@ describe("slotmesh cluster", () => {
     await new Promise((resolve) => portBlocker.close(resolve));
     await child.waitForOutput(`node ${port} was restarted`);
     expect((await child.stop("SIGINT")).code).toBe(0);
-  }, 120_000);
+  });
 
   test("restarts a node after each crash, but not after another exit", async () => {
     const { child, ports } = await start(1, 0);
@@ -231,7 +232,7 @@ describe("slotmesh cluster", () => {
     expect(output.match(/crashed because of an internal error/g)).toHaveLength(4);
     expect(output).toContain("All nodes have exited.");
     expect(code).toBe(1);
-  }, 120_000);
+  });
 
   test("exits when its last node has crashed and cannot be restarted", async () => {
     const dir = tempDir(scope);
@@ -246,7 +247,7 @@ describe("slotmesh cluster", () => {
       new RegExp(`node ${port} cannot be restarted: .*All nodes have exited.\\nits log: .*node.log`),
     );
     expect(code).toBe(1);
-  }, 120_000);
+  });
 });
 
 describe("embedded nodes", () => {
@@ -277,7 +278,7 @@ describe("embedded nodes", () => {
 
   test("the other nodes of a cluster keep running and take over the crashed node's slots", async () => {
     const crashes: number[] = [];
-    const config = { "enable-debug-command": true, "cluster-node-timeout": 1000 };
+    const config = { "enable-debug-command": true, "cluster-node-timeout": DETECTION_MS };
     const cluster = await startCluster({
       masters: 3,
       replicas: 1,
