@@ -17,5 +17,5 @@ export const TOO_OLD =
   "runs a release of slotmesh that is too old for a rolling upgrade. Upgrade one release at a time, or stop all nodes and upgrade them together";
 
 /** Returns undefined for another server than slotmesh. */
-export const levelInInfo = (info: ReadonlyMap<string, string>): number | undefined =>
-  info.has("slotmesh_version") ? Number(info.get(LEVEL_FIELD) ?? PREVIOUS_LEVEL) : undefined;
+export const levelInInfo = (info: ReadonlyMap<string, string> | undefined): number | undefined =>
+  info?.has("slotmesh_version") ? Number(info.get(LEVEL_FIELD) ?? PREVIOUS_LEVEL) : undefined;

@@ -1,4 +1,5 @@
 // Finds the masters of a deployment: a cluster or a single server of slotmesh, Redis or Valkey.
+import { levelInInfo } from "../base/protocol-level.ts";
 import { SLOT_COUNT } from "../../assembly/abi.ts";
 import { isAlive, LiveCluster } from "../admin/live-cluster.ts";
 import {
@@ -63,6 +64,8 @@ export interface CopiedShard extends SlotLayout, Pick<NodeLine, "slots" | "openS
   /** Undefined if the user may not run INFO. */
   readonly product: Product | undefined;
   readonly version: string | undefined;
+  /** Set if the server is slotmesh. */
+  readonly protocolLevel?: number | undefined;
   /** Set if the server is the proxy. It replaces advice about permissions, which cannot enable what the proxy lacks. */
   readonly proxyRemedy?: string | undefined;
   /** Set by `withClocks`. */
@@ -121,7 +124,17 @@ export async function surveyDeployment(entry: Target, options: SurveyOptions = {
   const shards = kind === "cluster" ? await surveyMasters(entry, product, options) : undefined;
   const slots = { slots: [ALL_SLOTS], openSlots: [], migratingSlots: [] };
   const proxyRemedy = kind === "proxy" ? proxyRemedyFor(address, info) : undefined;
-  const single: CopiedShard = { nodeId: undefined, address, target, ...slots, product, version, proxyRemedy };
+  const protocolLevel = levelInInfo(info);
+  const single: CopiedShard = {
+    nodeId: undefined,
+    address,
+    target,
+    ...slots,
+    product,
+    version,
+    protocolLevel,
+    proxyRemedy,
+  };
   if (shards === undefined) return { entry: target, isCluster: false, shards: [single] };
   return { entry: { ...target, wantsNodeAddresses: true }, isCluster: true, shards };
 }
@@ -223,7 +236,17 @@ async function readMaster(cluster: LiveCluster, line: NodeLine): Promise<CopiedS
   const { id: nodeId, slots, openSlots, migratingSlots } = myself;
   const { address, target } = node;
   const pinsDatabases = await readPinning(node, info);
-  return { nodeId, address, target, slots, openSlots, migratingSlots, pinsDatabases, ...releaseIn(info) };
+  return {
+    nodeId,
+    address,
+    target,
+    slots,
+    openSlots,
+    migratingSlots,
+    pinsDatabases,
+    ...releaseIn(info),
+    protocolLevel: levelInInfo(info),
+  };
 }
 
 /** Describes a slot that two shards have, or the required slots that none has. Otherwise returns undefined. */

@@ -5,7 +5,7 @@ import { expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { ask, must } from "../support/client.ts";
 import { ListWriter } from "../support/clusters/list-writer.ts";
-import { isMasterAt, LIST, Shard } from "../support/clusters/shard.ts";
+import { isMasterAt, LIST, Shard, type StartServer } from "../support/clusters/shard.ts";
 import { mustRunCli } from "../support/copy/cli.ts";
 import { eventually } from "../support/eventually.ts";
 import { buildRelease, hasCommit, UPGRADED_RELEASE } from "../support/install/earlier-release.ts";
@@ -29,6 +29,12 @@ const FAILOVER_ATTEMPT_MS = 12_000;
 const WRITES_PER_STEP = 10;
 const WRITE_PAUSE_MS = 20;
 
+/** A voter has no replicas, but must accept changes of the index. */
+const asVoter =
+  (startServer: StartServer): StartServer =>
+  (serverScope, flags, options) =>
+    startServer(serverScope, { ...flags, "cluster-write-acks": 0 }, options);
+
 let build: ReturnType<typeof buildRelease> | undefined;
 const earlierRelease = (): ReturnType<typeof buildRelease> =>
   (build ??= buildRelease(scope, UPGRADED_RELEASE));
@@ -41,7 +47,7 @@ test.skipIf(!hasCommit(UPGRADED_RELEASE))(
       replicas: 2,
       voters: 2,
       flags: FLAGS,
-      starterOf: () => startEarlier,
+      starterOf: (index) => (index < 3 ? startEarlier : asVoter(startEarlier)),
     });
     const [a, b, c, firstVoter, secondVoter] = shard.ports as [number, number, number, number, number];
     // After TRYAGAIN, the index may exist.
@@ -74,7 +80,7 @@ test.skipIf(!hasCommit(UPGRADED_RELEASE))(
 
     async function upgrade(port: number): Promise<void> {
       await shard.serverAt(port).stop();
-      await shard.restart(port);
+      await shard.restart(port, shard.members.includes(port) ? startSlotmesh : asVoter(startSlotmesh));
     }
 
     async function failOverTo(port: number): Promise<void> {

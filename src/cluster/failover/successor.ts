@@ -31,7 +31,7 @@ const changeOf = ({ state, nowMs }: StepContext): ShardChange =>
 /** Rebuilds `state.shardChange` from nodes.conf after a restart. */
 export function restoreShardChange(state: ClusterState, saved: SavedShardChange, nowMs: number): void {
   const members = saved.successor === undefined ? [] : [saved.successor];
-  // Earlier releases save only the successor.
+  // An older nodes.conf has only the successor.
   const takers = new Map([...members.map((id) => [id, 1] as const), ...saved.takers]);
   const change = { sinceMs: nowMs - COMPLETE_DATA_MS, members, takers };
   state.shardChange = saved.isRejoining ? { ...change, pending: waitForReplicas(state, nowMs) } : change;

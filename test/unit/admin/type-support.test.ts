@@ -7,7 +7,6 @@ import { SUGGESTIONS_TYPE } from "../../../src/rdb/module-types.ts";
 test.each([
   ["ERR wrong number of arguments for 'ft.suglen' command", 0],
   ["ERR unknown command 'FT.SUGLEN'", 1],
-  ["ERR FT.SUGLEN is not supported by slotmesh", 1],
 ])("after %j, %d types are missing", async (reply, count) => {
   const server = { ask: (): Promise<never> => Promise.reject(new NodeReplyError("a:1", "FT.SUGLEN", reply)) };
   expect(await missingTypes(server, [SUGGESTIONS_TYPE])).toHaveLength(count);

@@ -1,7 +1,8 @@
 // Copies the `entries-read` counters of consumer groups, from which a server computes a group's lag.
 //
-// Redis 7.0 and the previous release of slotmesh propagate XREADGROUP as XCLAIM, which leaves the counter unchanged. The copied counter may be
+// Redis 7.0 and slotmesh at protocol level 1 propagate XREADGROUP as XCLAIM, which leaves the counter unchanged. The copied counter may be
 // ahead of the stream. That is harmless, because the later XCLAIM commands cause another copy.
+import { PREVIOUS_LEVEL } from "../../../base/protocol-level.ts";
 import { NodeReplyError } from "../../../client/errors.ts";
 import { bulkOf, fieldOf, itemsOf } from "../../../client/replies.ts";
 import { encodeRequest } from "../../../resp/encode.ts";
@@ -12,8 +13,8 @@ import type { KeyName } from "./changes.ts";
 import type { Databases } from "../databases.ts";
 import { idOf } from "./diverged-keys.ts";
 
-export const omitsGroupCounters = ({ product, version = "" }: CopiedShard): boolean =>
-  product === "slotmesh" || /^7\.[0-2]\./.test(version);
+export const omitsGroupCounters = ({ protocolLevel, version = "" }: CopiedShard): boolean =>
+  protocolLevel === PREVIOUS_LEVEL || /^7\.[0-2]\./.test(version);
 
 export class GroupCounters {
   readonly #staleStreams = new Map<string, KeyName>();

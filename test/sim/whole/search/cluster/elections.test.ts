@@ -62,7 +62,7 @@ scenario("a more current replica wins although it is building its indexes", asyn
 
 scenario("a replica does not wait for built indexes that a sibling has not reported", async (sim) => {
   const { master, building, built } = await prepare(sim);
-  // An earlier release reports nothing, and orders the candidates by id.
+  // Redis reports nothing, and orders the candidates by id.
   Object.defineProperty(built.node!.layers.search.maintenance, "buildState", { value: undefined });
   master.kill();
   expect(await winnerOf(sim, building, built)).toBe(building.name);

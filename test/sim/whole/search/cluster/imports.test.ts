@@ -225,7 +225,7 @@ const OBSTACLES: Record<string, [maxMs: number, cause: (sim: Simulation, migrati
     "a replica that makes no progress": [25_000, () => {}],
     "a replica without memory": [2000, (_, { replica }) => run(replica, "CONFIG SET maxmemory 1")],
     "a target without memory": [2000, (_, { target }) => run(target, "CONFIG SET maxmemory 1")],
-    "a replica of an earlier release, which reports nothing": [
+    "a replica that reports nothing": [
       2000,
       (_, { replica }) => (replica.node!.layers.search.maintenance.countImportWork = () => undefined),
     ],
