@@ -29,6 +29,7 @@ export function exchange(
   request: Uint8Array,
   database: number,
   flags: ClientFlags = {},
+  ignoresFaults = false,
 ): Exchange {
   const { clients, domain, layers } = node.responsive;
   useDatabase(database, layers.base.databaseScope, layers.base.keys);
@@ -53,6 +54,7 @@ export function exchange(
     const run = (): void => {
       const client = Object.assign(clients.adoptSuperuser(connection), flags, { database });
       client.recordLogOffsets(layers.connections.logs); // WAIT then covers all earlier writes
+      if (ignoresFaults) layers.execution.faults.exempt.add(client);
       connection.handler = client;
       traffic = client.traffic;
       client.received(request);

@@ -54,9 +54,10 @@ export class Request {
     return this.start(node, this.encoded, this.database).reply;
   }
 
-  /** Runs the request, one part of it, or a query that it needs. */
-  start(node: EmbeddedNode, encoded: Uint8Array, database: number, asking = false): Exchange {
-    const started = exchange(node, encoded, database, asking ? { ...this.flags, asking } : this.flags);
+  /** Runs the request, one part of it, or a check that it needs. `failOn` and `slowOn` do not apply to a check. */
+  start(node: EmbeddedNode, encoded: Uint8Array, database: number, kind?: "asking" | "check"): Exchange {
+    const flags = kind === "asking" ? { ...this.flags, asking: true } : this.flags;
+    const started = exchange(node, encoded, database, flags, kind === "check");
     // Only a later call may be able to end the wait: LPUSH, CLIENT UNPAUSE, SCRIPT KILL or an ABORT.
     if (started.isWaiting && this.#mayWaitForCall(node)) this.listener.onBlocked();
     return started;

@@ -23,6 +23,8 @@ interface FaultParts extends Parts<"gates" | "memory" | "table"> {
 }
 
 export class RequestFaults {
+  /** The clients whose requests the test has not sent, such as the checks behind a cluster's `command("DBSIZE")`. */
+  readonly exempt = new WeakSet<ClientConnection>();
   #faults: { readonly ids: readonly number[]; readonly fault: RequestFault; remaining: number }[] = [];
   /** The timer of each delayed client. Undefined once the delay is over and the request may run. */
   readonly #postponed = new Map<ClientConnection, Timer | undefined>();
@@ -55,6 +57,7 @@ export class RequestFaults {
 
   /** Returns the verdict for the current request, or undefined if it may run. */
   inject(id: number, client: ClientConnection): ReplyError | typeof POSTPONE | undefined {
+    if (this.exempt.has(client)) return undefined;
     if (this.#postponed.get(client) !== undefined) return POSTPONE; // another module retried it too early
     if (this.#postponed.delete(client)) {
       this.#setGate();

@@ -213,6 +213,16 @@ describe("a cluster", () => {
     expect(listings.mock.calls.length).toBeLessThan(100);
   });
 
+  test("a fault affects the request, but not the checks for moving slots", async () => {
+    await cluster.command("MSET", "a", 1, "b", 2);
+    for (const node of cluster.nodes)
+      for (const command of ["info", "cluster"]) node.failOn({ command, error: "ERR injected" });
+    expect(await cluster.command("DBSIZE")).toBe(2);
+    expect(await cluster.command("SCAN", 0)).toEqual(["0", ["b", "a"]]);
+    cluster.ownerOf("a").failOn({ command: "dbsize", error: "ERR injected" });
+    await expect(cluster.command("DBSIZE")).rejects.toThrow("ERR injected");
+  });
+
   test("runs a script once, whatever error it returns", async () => {
     const script = "redis.call('INCR', KEYS[1]) return redis.error_reply(ARGV[1])";
     const owner = cluster.ownerOf("a");

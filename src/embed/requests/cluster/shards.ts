@@ -7,7 +7,7 @@ import { reasonOf } from "../../../io/reason.ts";
 import { ListedNode, ListedShards } from "../../../proxy/inner/listed-shards.ts";
 import { shardError } from "../../../proxy/upstream/destination.ts";
 import { ShardLink } from "../../../proxy/upstream/link.ts";
-import type { ConnectionProfile } from "../../../proxy/upstream/profile.ts";
+import { type ConnectionProfile, DEFAULT_PROFILE } from "../../../proxy/upstream/profile.ts";
 import { ASKING } from "../../../proxy/upstream/redirecting-request.ts";
 import {
   deliverReply,
@@ -46,7 +46,7 @@ class LocalLink extends ShardLink {
   }
 
   override send(receiver: ReplyReceiver, bytes: Uint8Array, from = 0, to = bytes.length): void {
-    const asking = this.#isAsking;
+    const kind = this.#isAsking ? "asking" : this.profile === DEFAULT_PROFILE ? "check" : undefined;
     this.#isAsking = bytes === ASKING;
     if (this.#isAsking) return;
     const { node, set } = this.destination;
@@ -58,7 +58,7 @@ class LocalLink extends ShardLink {
     const request = set.latestRequest!;
     try {
       const encoded = bytes.subarray(from, to);
-      const { reply, hasRun } = request.start(node, encoded, this.profile.database, asking);
+      const { reply, hasRun } = request.start(node, encoded, this.profile.database, kind);
       void reply.then((answer) => {
         // A script can return any error. As a failure, the error causes no second run.
         if (isTransient(answer) && hasRun() && isScript(encoded))
@@ -72,7 +72,7 @@ class LocalLink extends ShardLink {
 }
 
 class LocalNode extends ListedNode {
-  readonly #links = new Map<number, LocalLink>();
+  readonly #links = new WeakMap<ConnectionProfile, LocalLink>();
 
   constructor(
     readonly node: EmbeddedNode,
@@ -82,7 +82,7 @@ class LocalNode extends ListedNode {
   }
 
   override link(profile: ConnectionProfile): ShardLink {
-    return this.#links.getOrInsertComputed(profile.database, () => new LocalLink(this, profile, () => 0));
+    return this.#links.getOrInsertComputed(profile, () => new LocalLink(this, profile, () => 0));
   }
 }
 
