@@ -88,8 +88,6 @@ export const STATE_SKIP_CHECKSUM = 248;
 export const STATE_LIST_PACKED_THRESHOLD = 252;
 /** u32: proto-max-bulk-len, the size in bytes up to which a command such as APPEND may grow a string. */
 export const STATE_STRING_MAX = 256;
-/** u32: non-zero if `compat-version` is 8. */
-export const STATE_COMPAT_8 = 260;
 /** u32: 1 under an LRM eviction policy, where reads do not update the access clock. */
 export const STATE_LRM = 264;
 /** u32 each: set-max-listpack-entries and set-max-listpack-value. */
@@ -118,8 +116,6 @@ export const STATE_WRITE_KIND = 324;
 export const STATE_LACKED_RUN = 328;
 /** u32: the total of free pages that it needed; 0 if enough pages were free, but not consecutive. */
 export const STATE_LACKED_PAGES = 332;
-/** f64: the time for keys' TTLs and for streams. It is later than STATE_NOW_MS only if a long script has advanced it. */
-export const STATE_COMMAND_MS = 336;
 /** u32: non-zero if the client's next request may reach another process (keyspace/cursortag.ts). */
 export const STATE_TAGS_CURSORS = 344;
 /** u32: has the current generation of writes in its low 16 bits (keyspace/generations.ts). 0 if no reply waits for writes. */
@@ -400,7 +396,6 @@ export const REFUSED_GROUP_EXISTS = -155;
 export const REFUSED_NEGATIVE_READ = -156;
 export const REFUSED_GROUP_MISSING = -157;
 export const REFUSED_GROUP_LAST = -158;
-export const REFUSED_GROUP_GONE = -159;
 export const REFUSED_CLAIM_IDLE = -160;
 export const REFUSED_AUTOCLAIM_IDLE = -161;
 export const REFUSED_CLAIM_IDLE_OPTION = -162;

@@ -18,7 +18,7 @@ export { shrinkEncodings } from "./services/reencode";
 export { allocBuffer as alloc, resizeBuffer as resize } from "./heap/buffers";
 export { free, headroomBytes, reservedBytes, sizeOf, usedBytes } from "./heap/heap";
 export { activeBytes, availablePages, hasRun, heapPages, idleBytes, reserve, takeIdle } from "./heap/pages";
-export { scoreText } from "./wire/compat";
+export { scoreText } from "./base/doubletext";
 export { replyResult, reserveReply, resetReply } from "./wire/reply";
 export { runCommand } from "./wire/run";
 export { crc16, slotOf } from "./base/crc16";
@@ -183,8 +183,8 @@ export { hashFields, idempotentWriteCount, xcfgset, xidmprecord } from "./stream
 export { xackdel, xdelex } from "./stream/delete";
 export { nackCount, xnack } from "./stream/nack";
 export { xlen, xrange, xrevrange } from "./stream/range";
-export { hasNewEntries, lastIdOf, xread, xreadwaited } from "./stream/read";
-export { hasEntriesForGroup, xreadgroup, xreadgroupconsumers, xreadgroupwaited } from "./stream/readgroup";
+export { hasNewEntries, lastIdOf, xread } from "./stream/read";
+export { hasEntriesForGroup, xreadgroup, xreadgroupconsumers } from "./stream/readgroup";
 export {
   xack,
   xgroupcreate,

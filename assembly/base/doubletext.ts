@@ -1,4 +1,4 @@
-// Formats doubles in the two notations of Redis: C's %.17g (Redis 7.0), and a short one (Redis 8) whose digits
+// Formats doubles in the two notations of Redis: C's %.17g, and the short one of most replies, whose digits
 // come from grisu.ts. Two more are those of RedisJSON and RedisTimeSeries, with the digits of schubfach.ts. All
 // identify every double uniquely.
 //
@@ -21,7 +21,7 @@ export const MAX_DOUBLE_BYTES: i32 = 25;
 /** 2^62 */
 const GREATEST_INTEGER: f64 = 4611686018427387904;
 
-/** Returns true if Redis converts the double to an integer, in a listpack or in a reply of Redis 8. */
+/** Returns true if Redis converts the double to an integer, in a listpack or in a reply. */
 export function isInteger(value: f64): bool {
   return abs(value) <= GREATEST_INTEGER && trunc(value) == value;
 }
@@ -32,9 +32,17 @@ export function renderDouble(value: f64, at: usize): u32 {
   return renderFloating(value, at, false);
 }
 
-/** Writes a double at `at` like Redis 8, and returns the length. */
+/** Writes a double at `at` in the short notation, and returns the length. */
 export function renderShortDouble(value: f64, at: usize): u32 {
   return isInteger(value) ? renderIntegral(value, at) : renderFloating(value, at, true);
+}
+
+const HOST_TEXT: usize = memory.data(1 + MAX_DOUBLE_BYTES);
+
+/** `renderShortDouble` for the host. Returns the address of a length byte and the text, valid until the next call. */
+export function scoreText(value: f64): usize {
+  store<u8>(HOST_TEXT, renderShortDouble(value, HOST_TEXT + 1));
+  return HOST_TEXT;
 }
 
 /** Writes either notation without a special case for integers: the short form of 100000000 is 1e+8. */

@@ -8,7 +8,6 @@ import {
   REFUSED_WRONG_TYPE,
 } from "../abi";
 import { Args, isWord } from "../wire/args";
-import { isCompat8 } from "../wire/compat";
 import { DIGITS } from "../keyspace/stringvalue";
 import { isString, stringBytes, stringLength } from "../table/entry";
 import { lookupRead } from "../keyspace/expiry";
@@ -27,8 +26,7 @@ let unit: u32 = 0;
 /** BITCOUNT key [start end [BYTE | BIT]] */
 export function bitcount(): i32 {
   const refused = readCountRange();
-  // Redis 7.0 reports an invalid range only if the key is a string.
-  if (refused < 0 && isCompat8()) return refused;
+  if (refused < 0) return refused;
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const entry = lookupRead(Args.slot(), Args.ptr(1), Args.length(1));
   if (entry != 0 && !isString(entry)) return REFUSED_WRONG_TYPE;
@@ -37,7 +35,6 @@ export function bitcount(): i32 {
     replyInteger(0);
     return 0;
   }
-  if (refused < 0) return refused;
   select(stringLength(entry));
   replyInteger(first > last ? 0 : countSelected(stringBytes(entry, DIGITS)));
   return 0;
@@ -49,7 +46,7 @@ export function bitpos(): i32 {
   if (<u64>parsedInteger > 1) return REFUSED_BITPOS_VALUE;
   const bit = <u32>parsedInteger;
   const refused = readPositionRange();
-  if (refused < 0 && isCompat8()) return refused;
+  if (refused < 0) return refused;
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const entry = lookupRead(Args.slot(), Args.ptr(1), Args.length(1));
   if (entry == 0) {
@@ -57,7 +54,6 @@ export function bitpos(): i32 {
     return 0;
   }
   if (!isString(entry)) return REFUSED_WRONG_TYPE;
-  if (refused < 0) return refused;
   const length = stringLength(entry);
   select(length);
   let bitOffset: i64 = -1;

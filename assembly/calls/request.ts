@@ -4,7 +4,7 @@ import { CALL_BUFFER_BYTES, STATE_ARGC, STATE_ARGV } from "../abi";
 import { render } from "../base/integers";
 import { MAX_DOUBLE_BYTES } from "../base/doubletext";
 import { Bytes } from "../base/bytes";
-import { renderScore } from "../wire/compat";
+import { renderShortDouble } from "../base/doubletext";
 import { writeHead } from "../wire/head";
 
 /** Room for an argument's header and line ends, and for the surplus of its last chunk. */
@@ -53,7 +53,7 @@ export function continueDirectString(offset: u32, low: v128, high: v128): void {
 export function addDirectNumber(value: f64): bool {
   if (reinterpret<i64>(value) == i64.MIN_VALUE) return false;
   const isInteger = value == trunc(value) && abs(value) <= MAX_SAFE_INTEGER;
-  const length = isInteger ? render(<i64>value, NUMBER) : renderScore(value, NUMBER);
+  const length = isInteger ? render(<i64>value, NUMBER) : renderShortDouble(value, NUMBER);
   if (!addArgument(length)) return false;
   Bytes.copy(argument, NUMBER, length);
   store<u16>(end - 2, 0x0a0d);

@@ -14,12 +14,12 @@ import { alloc, free } from "../heap/heap";
 import { lookupRead } from "../keyspace/expiry";
 import { render } from "../base/integers";
 import { RECORD_HEAD, Record } from "../wire/record";
-import { MAX_LINE_BYTES, Reply, replyArray, replyBulk, replyNull, replyNullArray } from "../wire/reply";
+import { MAX_LINE_BYTES, Reply, replyArray, replyBulk, replyNull, replyNullArray, replyDouble } from "../wire/reply";
 import { Zset, findScore, foundScore } from "../zset/zset";
 import { zadd } from "../zset/zsets";
 import { MAX_STEP, MAX_LATITUDE, cellOf, decodeScore, decodedLatitude, decodedLongitude } from "./cells";
 import { distance } from "./distance";
-import { GEO_ROOM, replyCoordinate, replyDistance } from "./reply";
+import { GEO_ROOM, replyDistance } from "./reply";
 import { parsedLatitude, parsedLongitude, readCoordinates, readUnit } from "./request";
 
 const SCORE_ROOM: u32 = 20;
@@ -120,8 +120,8 @@ export function geopos(): i32 {
       continue;
     }
     replyArray(2);
-    replyCoordinate(decodedLongitude);
-    replyCoordinate(decodedLatitude);
+    replyDouble(decodedLongitude);
+    replyDouble(decodedLatitude);
   }
   return 0;
 }

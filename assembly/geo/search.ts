@@ -26,7 +26,7 @@ import { Args, isWord } from "../wire/args";
 import { slotOf } from "../base/crc16";
 import { lookupRead } from "../keyspace/expiry";
 import { parse, parsedInteger } from "../base/integers";
-import { MAX_LINE_BYTES, Reply, replyArray, replyBulk, replyInteger } from "../wire/reply";
+import { MAX_LINE_BYTES, Reply, replyArray, replyBulk, replyInteger, replyDouble } from "../wire/reply";
 import {
   Zset,
   cellLength,
@@ -40,7 +40,7 @@ import {
 import { MAX_STEP, cellOfScore, decodeScore, decodedLatitude, decodedLongitude } from "./cells";
 import { Points, addPoint, sortPoints } from "./points";
 import { Polygon } from "./polygon";
-import { GEO_ROOM, replyCoordinate, replyDistance } from "./reply";
+import { GEO_ROOM, replyDistance } from "./reply";
 import { readBox, readCentre, readCentreMember, readCircle, readPolygon } from "./request";
 import {
   BOX,
@@ -311,8 +311,8 @@ function replyPoints(count: u32): i32 {
     if (!withCoordinates) continue;
     decodeScore(Points.score(i));
     replyArray(2);
-    replyCoordinate(decodedLongitude);
-    replyCoordinate(decodedLatitude);
+    replyDouble(decodedLongitude);
+    replyDouble(decodedLatitude);
   }
   return 0;
 }

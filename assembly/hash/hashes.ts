@@ -10,7 +10,6 @@ import { NEVER } from "../base/fieldtime";
 import { FieldReport } from "./report";
 import { hasRoomForPairs } from "./room";
 import { LazyExpiry } from "./expired";
-import { isCompat8 } from "../wire/compat";
 
 /** HSET key field value … */
 export function hset(): i32 {
@@ -88,7 +87,7 @@ function setPairs(): i32 {
   } else {
     if (!hasRoomForPairs(entry, 2, Args.count(), false)) return REFUSED_OUT_OF_MEMORY;
     if (entry == 0) entry = createForPairs(2, Args.count(), false);
-    if (entry != 0 && isCompat8()) entry = convertForPairs(entry, 2);
+    if (entry != 0) entry = convertForPairs(entry, 2);
     for (let i: u32 = 2; i < Args.count() && entry != 0; i += 2) {
       Members.prefetch(entry, 2, i, 2);
       entry = setField(entry, Args.ptr(i), Args.length(i), Args.ptr(i + 1), Args.length(i + 1), NEVER);

@@ -2,7 +2,7 @@
 import {
   EVENT_PERSIST,
   REFUSED_OUT_OF_MEMORY,
-  STATE_COMMAND_MS,
+  STATE_NOW_MS,
   TYPE_EXTENDED,
   TYPE_HASH,
   TYPE_LIST,
@@ -58,12 +58,12 @@ function typeNameOf(entry: usize): string {
 
 /** TTL key */
 export function ttl(): i32 {
-  return replyExpiry(load<f64>(STATE_COMMAND_MS), true);
+  return replyExpiry(load<f64>(STATE_NOW_MS), true);
 }
 
 /** PTTL key */
 export function pttl(): i32 {
-  return replyExpiry(load<f64>(STATE_COMMAND_MS), false);
+  return replyExpiry(load<f64>(STATE_NOW_MS), false);
 }
 
 /** EXPIRETIME key */

@@ -3,32 +3,8 @@
 // Other events, such as keyspace notifications and wake-ups of blocked clients, are recorded only if the host
 // has enabled their class (a CLASS_ constant in abi.ts).
 //
-//   | kind u16 | database u16 | length u32 | replyOffset u32 | slot u32 | key bytes | padding to 4 bytes |
-//
-// `replyOffset` is the length of the reply buffer when the event occurred. If a client is notified of its own
-// change, the host uses this offset to send the replies and notifications in their original order.
-import {
-  CLASS_MODIFIED,
-  CLASS_NEW,
-  CLASS_READY,
-  CLASS_TRACKED,
-  CLASS_WATCHED,
-  EVENT_NEW,
-  EVENT_READY,
-  EVENT_STREAM_REMOVED,
-  STATE_DB,
-  STATE_EVENTS_WANTED,
-  STATE_EVENT_COUNT,
-  STATE_GROWTH_WAITERS,
-  STATE_REPLY,
-  STATE_REPLY_END,
-  STATE_RESULT_LENGTH,
-  STATE_RESULT_PTR,
-  TYPE_EXTENDED,
-  TYPE_LIST,
-  TYPE_STREAM,
-  TYPE_ZSET,
-} from "../abi";
+//   | kind u16 | database u16 | length u32 | slot u32 | key bytes | padding to 4 bytes |
+import { CLASS_MODIFIED, CLASS_NEW, CLASS_READY, CLASS_TRACKED, CLASS_WATCHED, EVENT_NEW, EVENT_READY, EVENT_STREAM_REMOVED, STATE_DB, STATE_EVENTS_WANTED, STATE_EVENT_COUNT, STATE_GROWTH_WAITERS, STATE_RESULT_LENGTH, STATE_RESULT_PTR, TYPE_EXTENDED, TYPE_LIST, TYPE_STREAM, TYPE_ZSET } from "../abi";
 import { Bytes } from "../base/bytes";
 import { slotOf } from "../base/crc16";
 import { spillEvents } from "../env";
@@ -40,8 +16,8 @@ import { bitOfKey, hasFieldFilter, hasKeyBit, passesKeyFilter } from "./keyfilte
 
 const INITIAL_CAPACITY: u32 = 4096;
 const MAX_RETAINED_CAPACITY: u32 = 65536;
-const HEAD: u32 = 16;
-const SPILLED_HEAD: usize = memory.data(16);
+const HEAD: u32 = 12;
+const SPILLED_HEAD: usize = memory.data(12, 4);
 
 let list: usize = 0;
 let listLength: u32 = 0;
@@ -176,8 +152,7 @@ export function record(kind: u32, key: usize, length: u32): void {
   const at = fits ? list + listLength : SPILLED_HEAD;
   store<u32>(at, kind | (load<u32>(STATE_DB) << 16));
   store<u32>(at, length, 4);
-  store<u32>(at, load<u32>(STATE_REPLY_END) - load<u32>(STATE_REPLY), 8);
-  store<u32>(at, slotOf(key, length), 12);
+  store<u32>(at, slotOf(key, length), 8);
   store<u32>(STATE_EVENT_COUNT, load<u32>(STATE_EVENT_COUNT) + 1);
   if (fits) {
     Bytes.copy(at + HEAD, key, length);

@@ -1,5 +1,5 @@
 // Reads the expiry time of a request, for the shortcuts of SET, GETEX and EXPIRE.
-import { STATE_COMMAND_MS } from "../abi";
+import { STATE_NOW_MS } from "../abi";
 import { parse, parsedInteger } from "../base/integers";
 import { Args, isWord } from "../wire/args";
 
@@ -15,7 +15,7 @@ const MAX_EXACT_TIME: i64 = 0x40000000000;
 export function futureTimeAt(index: u32, unit: i64): f64 {
   if (!parse(Args.ptr(index), Args.length(index)) || parsedInteger <= 0 || parsedInteger > MAX_EXACT_TIME)
     return 0;
-  const nowMs = load<f64>(STATE_COMMAND_MS);
+  const nowMs = load<f64>(STATE_NOW_MS);
   const atMs = <f64>(parsedInteger * abs(unit)) + (unit < 0 ? 0 : nowMs);
   return atMs > nowMs ? atMs : 0;
 }

@@ -24,7 +24,6 @@ import {
   TYPE_ZSET,
 } from "../abi";
 import { Args, isWord } from "../wire/args";
-import { isCompat8 } from "../wire/compat";
 import { Bucket } from "../table/bucket";
 import { NOT_OPEN, closeReply, openReply } from "../wire/deferred";
 import { renderDouble } from "../base/doubletext";
@@ -73,10 +72,6 @@ export abstract class Scan {
   /** Returns true if each field's value or member's score belongs in the reply. */
   @inline static withValues(): bool {
     return withValues;
-  }
-  /** Returns true if the request starts a scan and its COUNT is at least `size`. */
-  @inline static coversAll(size: u32): bool {
-    return cursor == 0 && count >= <i64>size;
   }
   /** Appends one element to the reply. Returns false if out of memory. */
   static append(ptr: usize, length: u32): bool {
@@ -153,7 +148,7 @@ function appendItem(item: usize, type: u32): bool {
   if (!withValues) return true;
   if (type == TYPE_HASH) return Scan.append(Item.value(item), Item.valueLength(item));
   if (type != TYPE_ZSET) unreachable();
-  // Redis 8 also uses the notation of 7.0 here.
+  // Unlike its other replies, Redis writes 17 digits here.
   return Scan.append(SCORE, renderDouble(Item.score(item), SCORE));
 }
 
@@ -174,7 +169,7 @@ function readOptions(type: u32): i32 {
       pattern = isAll ? 0 : Args.ptr(i);
       patternLength = Args.length(i);
     } else if (isWord(i, "NOVALUES")) {
-      if (type != TYPE_HASH) return isCompat8() ? REFUSED_NOVALUES : REFUSED_SYNTAX;
+      if (type != TYPE_HASH) return REFUSED_NOVALUES;
       withValues = false;
     } else if (type == TYPE_ZSET && isWord(i, "NOSCORES")) {
       withValues = false;
@@ -191,10 +186,8 @@ function readCursor(ptr: usize, length: u32): bool {
   let end = ptr;
   while (end < ptr + length && load<u8>(end) != 0) end++;
   let at = ptr;
-  if (isCompat8()) {
     if (end == ptr || (parse(ptr, <u32>(end - ptr)) && parsedInteger < 0)) return false;
     while (at < end && (load<u8>(at) == 32 || <u32>load<u8>(at) - 9 < 5)) at++;
-  }
   const sign: u8 = at < end ? load<u8>(at) : 0;
   if (sign == 0x2d || sign == 0x2b) at++;
   const digits = at;

@@ -5,7 +5,6 @@ import { Bytes } from "../base/bytes";
 import { Entry, createEntry, entrySize, canHoldValue, stringBytes, stringLength } from "../table/entry";
 import { NewAddress, resize, roundUp, sizeOf } from "../heap/heap";
 import { parse, parsedInteger } from "../base/integers";
-import { isCompat8 } from "../wire/compat";
 import { dispose } from "./lazyfree";
 import { foundHash, insert, isFound, movedFound, replaceFound } from "./slottable";
 import { createValue } from "./value";
@@ -26,7 +25,7 @@ const EMBSTR_LIMIT_WITH_KEY: u32 = 41;
 /** Returns the ENCODING_ constant that OBJECT ENCODING reports for a string. RENAME and COPY preserve it. */
 export function stringEncodingOf(entry: usize): u32 {
   const encoding = Entry.encoding(entry);
-  if (encoding != ENCODING_EMBSTR || !isCompat8()) return encoding;
+  if (encoding != ENCODING_EMBSTR) return encoding;
   return Entry.keyLength(entry) + Entry.valueLength(entry) > EMBSTR_LIMIT_WITH_KEY ? ENCODING_RAW : encoding;
 }
 

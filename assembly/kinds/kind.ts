@@ -30,7 +30,6 @@ import {
 import { Entry } from "../table/entry";
 import { TableRecord } from "../table/record";
 import { Quicklist } from "../quicklist/quicklist";
-import { isCompat8 } from "../wire/compat";
 import { StreamKind } from "./stream";
 import { IntsetKind } from "./intset";
 import { HashtableKind } from "./hashtable";
@@ -87,16 +86,10 @@ export function reportedType(entry: usize): u32 {
   return valueType == TYPE_EXTENDED ? valueType + Extended.kindIndex(Entry.value(entry)) : valueType;
 }
 
-/**
- * Returns the encoding that the value would have in the Redis version of `compat-version`. Redis 7.0 has no
- * listpack encoding for sets and lists, and Redis 8 has one for longer lists (list/encoding.ts).
- */
+/** Returns the encoding that the value would have in Redis, whose listpack holds longer lists (list/encoding.ts). */
 export function reportedEncoding(entry: usize): u32 {
-  const valueType = Entry.type(entry);
   const stored = Entry.encoding(entry);
-  if (valueType != TYPE_LIST && valueType != TYPE_SET) return stored;
-  if (!isCompat8()) return stored == ENCODING_LISTPACK ? ENCODING_RECORD : stored;
-  const isQuicklist = valueType == TYPE_LIST && stored == ENCODING_RECORD;
+  const isQuicklist = Entry.type(entry) == TYPE_LIST && stored == ENCODING_RECORD;
   return isQuicklist && !Quicklist.isConverted(Entry.value(entry)) ? ENCODING_LISTPACK : stored;
 }
 

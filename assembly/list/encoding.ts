@@ -1,5 +1,5 @@
-// Tracks whether Redis 8 would store the current list (value.ts) as a `listpack` or as a `quicklist`. OBJECT
-// ENCODING reports that name under compat-version 8, and the point of conversion determines the list's nodes.
+// Tracks whether Redis would store the current list (value.ts) as a `listpack` or as a `quicklist`. OBJECT
+// ENCODING reports that name, and the point of conversion determines the list's nodes.
 //
 // A listpack converts when it would exceed list-max-listpack-size. A quicklist converts back when it has one
 // node of at most half that size. Here, a listpack above MAX_INLINE_BYTES is a quicklist of one node whose
@@ -10,7 +10,6 @@ import { fitsListpack, isHalfEmpty } from "../quicklist/limit";
 import { decompressNode } from "../quicklist/compression";
 import { Node } from "../quicklist/node";
 import { Quicklist } from "../quicklist/quicklist";
-import { isCompat8 } from "../wire/compat";
 import { Chunk, List, convertToQuicklist } from "./value";
 
 /**
@@ -29,7 +28,7 @@ export function convertBeforeGrowth(bytes: u32, count: u32): bool {
 
 /** Must be called after removing or replacing elements. */
 export function convertAfterShrink(): void {
-  if (!isCompat8() || List.isListpack() || Quicklist.nodes(List.value()) != 1) return;
+  if (List.isListpack() || Quicklist.nodes(List.value()) != 1) return;
   const node = Quicklist.head(List.value());
   if (isHalfEmpty(Node.bytes(node), Node.count(node)) && decompressNode(node) && !isPlain(node))
     Quicklist.setConverted(List.value(), false);

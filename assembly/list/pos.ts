@@ -9,7 +9,6 @@ import {
   REFUSED_SYNTAX,
 } from "../abi";
 import { Args, isWord } from "../wire/args";
-import { isCompat8 } from "../wire/compat";
 import { NOT_OPEN, closeWithArray, openReply } from "../wire/deferred";
 import { parse, parsedInteger } from "../base/integers";
 import { openToRead } from "./access";
@@ -50,7 +49,7 @@ function readOptions(): i32 {
     if (option == 1) {
       if (!isInteger) return REFUSED_NOT_INTEGER;
       rank = parsedInteger;
-      if (rank == i64.MIN_VALUE && isCompat8()) return REFUSED_COUNT_RANGE;
+      if (rank == i64.MIN_VALUE) return REFUSED_COUNT_RANGE;
       if (rank == 0) return REFUSED_LPOS_RANK;
     } else if (option == 2) {
       matchCount = parsedInteger;

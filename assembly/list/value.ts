@@ -9,7 +9,6 @@
 // resize the entry, the most recent key lookup must have been for this list's key.
 import { NewAddress } from "../heap/heap";
 import { ENCODING_LISTPACK, ENCODING_RECORD, TYPE_LIST } from "../abi";
-import { isCompat8 } from "../wire/compat";
 import { Entry } from "../table/entry";
 import { canAddElement } from "../quicklist/limit";
 import { Node, copyNode, freeNode, spliceNode } from "../quicklist/node";
@@ -66,7 +65,7 @@ export abstract class List {
    * encoding.ts has checked the limits.
    */
   @inline static isListpack(): bool {
-    return isCompat8() && (List.isInline() || !Quicklist.isConverted(List.value()));
+    return List.isInline() || !Quicklist.isConverted(List.value());
   }
   /** Returns the address of the inline listpack or of the quicklist header. */
   @inline static value(): usize {
@@ -139,7 +138,7 @@ export function pushElement(ptr: usize, length: u32, atFront: bool): bool {
   if (List.isInline()) {
     const lp = List.value();
     const size = elementSize(ptr, length);
-    if (List.isListpack() ? Listpack.bytes(lp) + size <= MAX_INLINE_BYTES : fitsInline(lp, size, length)) {
+    if (Listpack.bytes(lp) + size <= MAX_INLINE_BYTES) {
       const at = spliceInline(atFront ? LISTPACK_HEAD : Listpack.bytes(lp) - 1, 0, size, 1);
       if (at != 0) writeElement(at, ptr, length);
       return at != 0;

@@ -20,7 +20,6 @@ import { parse, parsedInteger } from "../base/integers";
 import { isReplayed } from "../base/replay";
 import { openToWrite, endRemoval } from "./access";
 import { convertAfterShrink, convertBeforeGrowth } from "./encoding";
-import { isCompat8 } from "../wire/compat";
 import { insertBeside, isPlain, replaceAcrossNodes } from "../quicklist/insert";
 import { Node } from "../quicklist/node";
 import { compressNode } from "../quicklist/compression";
@@ -87,7 +86,7 @@ function replaceElement(index: u32, ptr: usize, length: u32): bool {
   if (chunk == 0) return false;
   const lp = Chunk.listpack(chunk);
   const at = seekElement(lp, inChunk, Chunk.count(chunk));
-  if (isCompat8() && !List.isListpack() && (needsOwnNode(length) || isPlain(chunk)))
+  if (!List.isListpack() && (needsOwnNode(length) || isPlain(chunk)))
     return replaceAcrossNodes(List.value(), chunk, <u32>(at - lp), inChunk, ptr, length);
   const to = spliceChunk(chunk, <u32>(at - lp), elementBytes(at), size, 0);
   if (to == 0) return false;
@@ -163,8 +162,8 @@ function insertAtPivot(ptr: usize, length: u32, after: bool): bool {
 export function lrem(): i32 {
   if (!parse(Args.ptr(2), Args.length(2))) return REFUSED_NOT_INTEGER;
   const isMinimum = parsedInteger == i64.MIN_VALUE;
-  // A replayed request may have succeeded under compat-version 7.0.
-  if (isMinimum && isCompat8() && !isReplayed()) return REFUSED_COUNT_RANGE;
+  // A replayed request may come from Redis 7.0, which accepts this count.
+  if (isMinimum && !isReplayed()) return REFUSED_COUNT_RANGE;
   if (isMinimum && !recordRemoveAll()) return REFUSED_OUT_OF_MEMORY;
   const fromFront = parsedInteger >= 0;
   const limit = fromFront ? parsedInteger : 0 - parsedInteger;

@@ -1,7 +1,6 @@
 // Inserts an element in the middle of a quicklist. As in Redis, the element goes into the target node if it
 // fits; otherwise into an adjacent node, a new node, or one half of the split target node.
 import { NewAddress } from "../heap/heap";
-import { isCompat8 } from "../wire/compat";
 import { canMerge, canAddElement, needsOwnNode } from "./limit";
 import { Node, appendToNode, createNode, freeNode, prependToNode, spliceNode } from "./node";
 import { readNode, decompressNode } from "./compression";
@@ -92,7 +91,7 @@ function added(list: usize, done: bool): bool {
 
 /**
  * Splits a full node at the insertion point, adds the element to the new node, and merges neighbours where
- * possible. Under compat-version 8, a large element gets a third node between the two halves.
+ * possible. A large element gets a third node between the two halves.
  */
 function insertBySplit(
   list: usize,
@@ -103,7 +102,7 @@ function insertBySplit(
   length: u32,
   after: bool,
 ): bool {
-  if (isCompat8() && needsOwnNode(length)) {
+  if (needsOwnNode(length)) {
     const own = nodeWith(ptr, length);
     if (own == 0) return false;
     const isSplit = split(list, node, offset, index, 0, after) != 0;

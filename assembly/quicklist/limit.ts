@@ -5,14 +5,11 @@
 //   n >= 0   a node has up to n elements, and at most 8 KiB unless it has a single element
 import { STATE_LIST_PACKED_THRESHOLD, STATE_LIST_MAX_LISTPACK_SIZE } from "../abi";
 import { LISTPACK_EMPTY } from "../formats/listpack";
-import { isCompat8 } from "../wire/compat";
 
 const SAFE_BYTES: u32 = 8192;
 const MAX_ELEMENTS: i32 = 32767;
 /** Estimated encoding overhead of an element in bytes. */
 export const ESTIMATED_OVERHEAD: u32 = 8;
-/** Bytes saved by merging two listpacks, as Redis 7.0 estimates it. */
-const MERGED: u32 = 11;
 
 /** Returns the size limit of a node in bytes. */
 export function nodeLimit(): u32 {
@@ -38,7 +35,7 @@ export function canAddElement(bytes: u32, count: u32, length: u32): bool {
 export function canMerge(bytes: u32, otherBytes: u32, count: u32): bool {
   const large = load<u32>(STATE_LIST_PACKED_THRESHOLD);
   if (large != 0 && (isLarge(bytes, large) || isLarge(otherBytes, large))) return false;
-  return fits(<u64>bytes + otherBytes - (isCompat8() ? LISTPACK_EMPTY : MERGED), count);
+  return fits(<u64>bytes + otherBytes - LISTPACK_EMPTY, count);
 }
 
 /**
@@ -50,13 +47,13 @@ function isLarge(bytes: u32, large: u32): bool {
   return bytes > <u32>LISTPACK_EMPTY + large;
 }
 
-/** Returns true if Redis 8 stores an element of `length` bytes in a node of its own, a "plain" node. */
+/** Returns true if Redis stores an element of `length` bytes in a node of its own, a "plain" node. */
 export function needsOwnNode(length: u32): bool {
   const large = load<u32>(STATE_LIST_PACKED_THRESHOLD);
   return large == 0 ? length > nodeLimit() : length >= large;
 }
 
-/** Returns true if Redis 8 keeps a list of this size as a listpack. */
+/** Returns true if Redis keeps a list of this size as a listpack. */
 export function fitsListpack(bytes: u64, count: u32): bool {
   // A limit of 0 elements allows one element.
   return count <= <u32>MAX_ELEMENTS && fits(bytes, count == 1 ? 0 : count);

@@ -11,7 +11,7 @@ import {
   MOVING_LONG,
   MOVING_MORE,
   REFUSED_OUT_OF_MEMORY,
-  STATE_COMMAND_MS,
+  STATE_NOW_MS,
   STATE_RECORD_LENGTH,
   STATE_RESULT_LENGTH,
   STATE_RESULT_NUMBER,
@@ -141,7 +141,7 @@ function beginRestore(key: usize, entry: usize, isAsking: bool, replaces: bool):
   Record.bytes(Key.bytes(key), Key.length(key));
   // Send the remaining TTL instead of an absolute time; the target adds it to its own clock.
   const expireAtMs: f64 = Entry.expires(entry) ? Entry.expireAt(entry) : 0;
-  Record.integer(expireAtMs == 0 ? 0 : <i64>max(1, expireAtMs - load<f64>(STATE_COMMAND_MS)));
+  Record.integer(expireAtMs == 0 ? 0 : <i64>max(1, expireAtMs - load<f64>(STATE_NOW_MS)));
 }
 
 function endRestore(replaces: bool): void {

@@ -3,7 +3,6 @@
 //   | RDB type u8 | value | RDB version u16 | CRC-64 of all preceding bytes u64 |
 import { LOOKUP_NO_TOUCH, REFUSED_OUT_OF_MEMORY, STATE_SKIP_CHECKSUM } from "../abi";
 import { lookupByMode } from "../keyspace/access";
-import { isCompat8 } from "../wire/compat";
 import {
   RDB_PAYLOAD_DAMAGED,
   RDB_PAYLOAD_FOOTER,
@@ -12,7 +11,6 @@ import {
   RDB_VERSION_NEWEST,
   RDB_VERSION_VALKEY,
 } from "./format";
-import { StreamOut } from "./stream/out";
 import { rdbTypeOf, writeMore, writeValue } from "./value";
 import { rdbIsReadable, rdbTypeOfByte } from "./versions";
 import { Out, beginWriting, endPayload, publishWritten, reserve } from "./write";
@@ -24,10 +22,7 @@ import { Out, beginWriting, endPayload, publishWritten, reserve } from "./write"
  * @returns 1 on success, 0 if the key does not exist, or REFUSED_OUT_OF_MEMORY
  */
 export function rdbDump(key: usize, keyLength: u32, how: u32): i32 {
-  StreamOut.keepsEmptyPacks = !isCompat8();
-  const status = writePayload(key, keyLength, how, RDB_VERSION_NEWEST);
-  StreamOut.keepsEmptyPacks = false;
-  return status;
+  return writePayload(key, keyLength, how, RDB_VERSION_NEWEST);
 }
 
 /** Like `rdbDump`, for a server that reads RDB versions up to `version`. */

@@ -10,7 +10,7 @@ import {
   LEFT_TO_HANDLER,
   RECORDED,
   STATE_DB,
-  STATE_COMMAND_MS,
+  STATE_NOW_MS,
   STATE_RESULT_PTR,
 } from "../abi";
 import { Args, isWord } from "../wire/args";
@@ -68,7 +68,7 @@ export function restore(): i32 {
     else return LEFT_TO_HANDLER;
   }
   if (!parse(Args.ptr(TTL), Args.length(TTL)) || <u64>parsedInteger > MAX_TTL_MS) return LEFT_TO_HANDLER;
-  const now = <i64>load<f64>(STATE_COMMAND_MS);
+  const now = <i64>load<f64>(STATE_NOW_MS);
   const expireAtMs = parsedInteger == 0 || isAbsolute ? parsedInteger : now + parsedInteger;
   if (expireAtMs != 0 && expireAtMs <= now) return LEFT_TO_HANDLER;
   const type = typeOfPayload();

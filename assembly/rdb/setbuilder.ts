@@ -22,7 +22,6 @@ import { SetValue } from "../set/value";
 import { Entry } from "../table/entry";
 import { validateTuples } from "./tuples";
 import { parse } from "../base/integers";
-import { isCompat8 } from "../wire/compat";
 
 /** Prepares an empty set for `count` calls of `addToSet`. */
 export function expectMembers(count: u64): bool {
@@ -95,8 +94,8 @@ export function takeIntset(set: usize, bytes: u32): bool {
 export function takeSetListpack(lp: usize, bytes: u32): bool {
   if (!validateTuples(lp, bytes, 1)) return false;
   if (isFinalListpack(lp, bytes)) return fillBuilt(ENCODING_LISTPACK, lp, bytes);
-  // Redis 8 keeps a listpack even if all its members are integers.
-  if (isCompat8() && !convertTo(ENCODING_LISTPACK)) return false;
+  // Redis keeps a listpack even if all its members are integers.
+  if (!convertTo(ENCODING_LISTPACK)) return false;
   for (let at = Listpack.first(lp); !Listpack.isEnd(at); at = Listpack.next(at)) {
     readText(at);
     if (!addToSet(elementPtr, elementLength)) return false;
@@ -111,10 +110,7 @@ function isFinalListpack(lp: usize, bytes: u32): bool {
   let longest: u32 = 0;
   for (let at = Listpack.first(lp); !Listpack.isEnd(at);) {
     const next = Listpack.next(at);
-    const isInteger = readElement(at);
-    // Redis 7.0 collects leading integers in an intset, which sorts them.
-    if (isInteger && at == Listpack.first(lp) && !isCompat8()) return false;
-    if (isInteger) readText(at);
+    if (readElement(at)) readText(at);
     else if (parse(elementPtr, elementLength)) return false;
     if (elementSize(elementPtr, elementLength) != <u32>(next - at)) return false;
     longest = max(longest, elementLength);

@@ -17,7 +17,7 @@ import {
 } from "../abi";
 import { slotOf } from "../base/crc16";
 import { DIGEST_BYTES, add, mix } from "../base/digest";
-import { MAX_DOUBLE_BYTES, renderDouble, renderFloating } from "../base/doubletext";
+import { MAX_DOUBLE_BYTES, renderFloating } from "../base/doubletext";
 import { NEVER } from "../base/fieldtime";
 import { elementLength, elementPtr, readText } from "../formats/listpackelement";
 import { Database } from "../keyspace/database";
@@ -31,7 +31,6 @@ import { Found, beginAll, beginFields, fieldAt, nextEntry, nextField, valueAt } 
 import { Bucket, bucketAt } from "../table/bucket";
 import { Entry, stringBytes, stringLength } from "../table/entry";
 import { TableRecord } from "../table/record";
-import { isCompat8 } from "../wire/compat";
 
 /** Digest buffers for the data set, the current key and the current element. */
 const ALL: usize = memory.data(20, 8);
@@ -93,9 +92,8 @@ function mixElement(digest: usize, type: u32): void {
   memory.fill(ELEMENT, 0, DIGEST_BYTES);
   mix(ELEMENT, Element.text, Element.textLength);
   if (type == TYPE_HASH) mix(ELEMENT, Element.value, Element.valueLength);
-  else if (type != TYPE_ZSET) unreachable();
-  else if (isCompat8()) mix(ELEMENT, SCORE, renderFloating(Element.score, SCORE, true));
-  else mix(ELEMENT, SCORE, renderDouble(Element.score, SCORE));
+  else if (type == TYPE_ZSET) mix(ELEMENT, SCORE, renderFloating(Element.score, SCORE, true));
+  else unreachable();
   if (Element.expireAtMs != NEVER) add(ELEMENT, FIELD_EXPIRES, 11);
   add(digest, ELEMENT, DIGEST_BYTES);
 }

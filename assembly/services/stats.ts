@@ -17,9 +17,6 @@ import { USED, sizeOf } from "../heap/heap";
 import { CLASS, FREE, KIND, LARGE, Page, SLAB } from "../heap/pages";
 import { Database } from "../keyspace/database";
 import { find } from "../keyspace/slottable";
-import { freeEntry } from "../kinds/kind";
-import { copySet } from "../set/add";
-import { SetValue } from "../set/value";
 import { Bucket, bucketAt } from "../table/bucket";
 import { chainLength } from "../table/chain";
 import { Entry, isString } from "../table/entry";
@@ -99,14 +96,11 @@ export function stringSpareBytes(key: usize, length: u32): i32 {
  */
 export function valueTableStats(key: usize, length: u32): bool {
   memory.fill(TABLES, 0, 32);
-  const stored = find(slotOf(key, length), key, length);
-  const isEmulated = stored != 0 && Entry.type(stored) == TYPE_SET && SetValue.emulatesTable(stored);
-  const entry = isEmulated ? copySet(stored, ENCODING_RECORD) : stored;
+  const entry = find(slotOf(key, length), key, length);
   if (entry == 0 || Entry.encoding(entry) != ENCODING_RECORD) return false;
   const type = Entry.type(entry);
   if (type != TYPE_SET && type != TYPE_HASH && type != TYPE_ZSET) return false;
   addTable(Entry.value(entry));
-  if (isEmulated) freeEntry(entry);
   publish(TABLES, 32);
   return true;
 }

@@ -1,6 +1,6 @@
 // Builds a set outside the keyspace, for SUNION, SDIFF, the STORE commands and SPOP. The set has the key in
 // argument 1. A function that runs out of memory frees the set and returns false.
-import { ENCODING_INTSET, ENCODING_LISTPACK } from "../abi";
+import { ENCODING_INTSET } from "../abi";
 import { Args } from "../wire/args";
 import { NO_MEMORY, addMember, changedSet, convertSet, createEmptySet, maxMembers } from "./add";
 import { SetValue, takeMember } from "./value";
@@ -38,11 +38,6 @@ export abstract class SetBuild {
   static preferIntset(): bool {
     if (SetValue.isIntset(set) || SetBuild.count() > maxMembers(ENCODING_INTSET)) return true;
     return !hasOnlyIntegers(set) || SetBuild.convert(ENCODING_INTSET);
-  }
-  /** Converts a hashtable to a listpack if its members allow it. */
-  static preferListpack(): bool {
-    if (!SetValue.isTable(set) || SetBuild.count() > maxMembers(ENCODING_LISTPACK)) return true;
-    return SetBuild.convert(ENCODING_LISTPACK);
   }
   private static convert(encoding: u32): bool {
     const converted = convertSet(set, encoding, false);

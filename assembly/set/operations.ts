@@ -33,7 +33,6 @@ import {
   subtractEach,
   unite,
 } from "./algebra";
-import { maxMembers } from "./add";
 import { SetBuild } from "./build";
 import { Sets, gatherSets } from "./gather";
 import { SetValue } from "./value";
@@ -128,27 +127,12 @@ function storedEncoding(operation: u32): u32 {
   return smallest == 0 || SetValue.isIntset(smallest) ? ENCODING_INTSET : ENCODING_LISTPACK;
 }
 
-/**
- * A hashtable removes the duplicates of a long union faster than a listpack. It loses the insertion order,
- * which only `compat-version 8` defines.
- */
-function prefersTableForUnion(): bool {
-  const first = Sets.at(0);
-  return first != 0 && SetValue.emulatesTable(first) && Sets.total() > maxMembers(ENCODING_LISTPACK);
-}
-
-/** Like `build`, with the result in the encoding in which it is stored. */
-function buildStored(operation: u32): bool {
-  if (operation != UNION || !prefersTableForUnion()) return build(operation, storedEncoding(operation));
-  return build(UNION, ENCODING_RECORD) && SetBuild.preferIntset() && SetBuild.preferListpack();
-}
-
 /** Stores the result of an operation under the key in argument 1. An empty result deletes that key. */
 function storeBuilt(operation: u32, event: u32): i32 {
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const refused = gatherSets(2, Args.count() - 2);
   if (refused < 0) return refused;
-  const isBuilt = buildStored(operation);
+  const isBuilt = build(operation, storedEncoding(operation));
   Sets.end();
   if (!isBuilt) return REFUSED_OUT_OF_MEMORY;
   const size = SetBuild.count();

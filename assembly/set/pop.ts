@@ -23,7 +23,6 @@ import { parse, parsedInteger } from "../base/integers";
 import { Intset, moveInteger } from "../formats/intset";
 import { Listpack, replaceBytes } from "../formats/listpack";
 import { elementBytes } from "../formats/listpackelement";
-import { isCompat8 } from "../wire/compat";
 import { removeDrawn } from "../table/members";
 import { RECORD_HEAD, Record } from "../wire/record";
 import { MAX_LINE_BYTES, Reply, replyNull, replySet } from "../wire/reply";
@@ -186,7 +185,7 @@ function popMost(set: usize, size: u32, rest: u32): bool {
 function splitBySample(set: usize, size: u32): bool {
   replySet(size);
   if (!beginRecord(size)) return false;
-  const encoding = isCompat8() && !SetValue.isIntset(set) ? ENCODING_LISTPACK : ENCODING_INTSET;
+  const encoding = SetValue.isIntset(set) ? ENCODING_INTSET : ENCODING_LISTPACK;
   if (!SetBuild.begin(encoding, Entry.expires(set) ? Entry.expireAt(set) : 0)) return false;
   for (let position = SetWalk.first(set); position != 0; position = SetWalk.next(set, position)) {
     if (Sample.has(tokenAt(set, position))) {

@@ -10,7 +10,6 @@ import {
   TYPE_SET,
 } from "../abi";
 import { Args } from "../wire/args";
-import { isCompat8 } from "../wire/compat";
 import { slotOf } from "../base/crc16";
 import { Entry, entrySize } from "../table/entry";
 import { Events } from "../keyspace/events";
@@ -57,8 +56,8 @@ export function sadd(): i32 {
   // Adding a single member either succeeds or changes nothing. With several members, check memory up front so
   // that the command cannot fail halfway.
   if (Args.count() > 3 && !hasRoomForMembers(set)) return REFUSED_OUT_OF_MEMORY;
-  // Redis 8 chooses the encoding by the number of arguments, including duplicates.
-  const expected: u32 = isCompat8() ? Args.count() - 2 : 0;
+  // Redis chooses the encoding by the number of arguments, including duplicates.
+  const expected = Args.count() - 2;
   if (set != 0 && expected > maxMembers(Entry.encoding(set))) {
     set = convertSet(set, ENCODING_RECORD, true);
     if (set == 0) return REFUSED_OUT_OF_MEMORY;

@@ -17,7 +17,6 @@ import { findHashed, removeMember } from "../table/members";
 import { Member } from "./member";
 import { TableRecord } from "../table/record";
 import { resizeValue } from "../keyspace/value";
-import { isCompat8 } from "../wire/compat";
 
 /** The listpack element that `hasMember` found last. */
 let foundElement: usize = 0;
@@ -31,10 +30,6 @@ export abstract class SetValue {
   }
   @inline static isIntset(entry: usize): bool {
     return Entry.encoding(entry) == ENCODING_INTSET;
-  }
-  /** Returns true for a listpack under `compat-version 7.0`, where clients see the set as a hashtable. */
-  static emulatesTable(entry: usize): bool {
-    return SetValue.isListpack(entry) && !isCompat8();
   }
   static count(entry: usize): u32 {
     const value = Entry.value(entry);

@@ -2,7 +2,6 @@
 import { REFUSED_WRONG_TYPE, TYPE_STREAM } from "../abi";
 import { slotOf } from "../base/crc16";
 import { render } from "../base/integers";
-import { isReplayed } from "../base/replay";
 import { Listpack } from "../formats/listpack";
 import { elementInteger, elementLength, elementPtr, readElement } from "../formats/listpackelement";
 import { lookupPeek, lookupRead, lookupWrite } from "../keyspace/expiry";
@@ -10,7 +9,6 @@ import { Found, beginFields, endFields, fieldAt, nextEntry, nextField, valueAt }
 import { Stream } from "../streamstore/stream";
 import { Entry } from "../table/entry";
 import { Args } from "../wire/args";
-import { isCompat8 } from "../wire/compat";
 import { MAX_LINE_BYTES, Reply, replyArray, replyBulk, replyBulkInteger } from "../wire/reply";
 
 /** Maximum size in bytes of a stream ID as plain text (ID_TEXT) and as a RESP bulk string (ID_ROOM). */
@@ -56,11 +54,6 @@ export function open(entry: usize): i32 {
   if (Entry.type(entry) != TYPE_STREAM) return REFUSED_WRONG_TYPE;
   openedStream = Entry.value(entry);
   return 0;
-}
-
-/** Returns true if a write follows Redis 8. A replayed write has the same effect under each `compat-version`. */
-export function writesLikeRedis8(): bool {
-  return isCompat8() && !isReplayed();
 }
 
 /** Writes an ID as text of at most ID_TEXT bytes. Returns the length. */

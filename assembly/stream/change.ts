@@ -22,7 +22,7 @@ import {
   REFUSED_SETID_TOP,
   REFUSED_STREAM_ID,
   REFUSED_SYNTAX,
-  STATE_COMMAND_MS,
+  STATE_NOW_MS,
   TYPE_STREAM,
 } from "../abi";
 import { parse, parsedInteger } from "../base/integers";
@@ -41,7 +41,7 @@ import { Entry } from "../table/entry";
 import { Args, isWord } from "../wire/args";
 import { Record } from "../wire/record";
 import { MAX_LINE_BYTES, Reply, replyBulk, replyInteger, replyNull, replyOk } from "../wire/reply";
-import { ID_ROOM, openToWrite, renderId, replyId, openedStream, writesLikeRedis8 } from "./access";
+import { ID_ROOM, openToWrite, renderId, replyId, openedStream } from "./access";
 import { areIds, parsedMs, parsedSeq, readId, rereadId } from "./id";
 import { Submission } from "./idempotence";
 import { trimByPolicy } from "./policytrim";
@@ -182,7 +182,7 @@ function chooseId(to: usize, ms: u64, seq: u64): i32 {
   newMs = ms;
   newSeq = seq;
   if (!Trimming.hasId) {
-    newMs = max(<u64>load<f64>(STATE_COMMAND_MS), lastMs);
+    newMs = max(<u64>load<f64>(STATE_NOW_MS), lastMs);
     newSeq = 0;
     if (newMs != lastMs) return 0;
     newSeq = lastSeq + 1;
@@ -278,8 +278,9 @@ export function xsetid(): i32 {
   if (refused < 0) return refused;
   if (openedStream == 0) return REFUSED_NO_SUCH_KEY;
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
+  // A replayed request may come from Redis 7.0, which accepts such an ID.
   if (
-    writesLikeRedis8() &&
+    !isReplayed() &&
     isIdBefore(ms, seq, Stream.deletedMs(openedStream), Stream.deletedSeq(openedStream))
   )
     return REFUSED_SETID_BELOW_DELETED;

@@ -14,6 +14,7 @@ import {
   REFUSED_STREAM_ID,
   REFUSED_SYNTAX,
 } from "../abi";
+import { isReplayed } from "../base/replay";
 import { parse, parsedInteger } from "../base/integers";
 import { seekEntry } from "../streamstore/cursor";
 import { acknowledge, assign, countDelivery, hasRoomForIds } from "../streamstore/groups";
@@ -23,16 +24,7 @@ import { Args, isWord } from "../wire/args";
 import { NOT_OPEN, closeReply, closeWithArray, openReply } from "../wire/deferred";
 import { Record } from "../wire/record";
 import { MAX_LINE_BYTES, Reply, replyArray } from "../wire/reply";
-import {
-  ID_ROOM,
-  beginWrite,
-  entryRoom,
-  openToRead,
-  replyEntry,
-  replyId,
-  openedStream,
-  writesLikeRedis8,
-} from "./access";
+import { ID_ROOM, beginWrite, entryRoom, openToRead, replyEntry, replyId, openedStream } from "./access";
 import { beginConsumers, consumerFor, consumersCreated, nowMs, refuseWithArguments } from "./groups";
 import { parsedMs, parsedSeq, readId, readStart, rereadId } from "./id";
 import { IdList } from "./idlist";
@@ -102,9 +94,12 @@ function hasRoomToClaim(): bool {
   );
 }
 
-/** Returns the command's result. Redis 8 creates the consumer and sets its seen time even without a claim. */
+/**
+ * Returns the command's result. Creates the consumer and sets its seen time even without a claim, except in a
+ * replayed request: Redis 7.0 creates none, and newer masters propagate the creation.
+ */
 function finishClaims(group: usize, claimed: u32, changes: u32): i32 {
-  if (claimed == 0 && writesLikeRedis8()) {
+  if (claimed == 0 && !isReplayed()) {
     const consumer = consumerFor(group, CONSUMER, KEY);
     assert(consumer != 0, "out of memory creating a consumer despite the earlier check");
     if (consumersCreated != 0) propagateCreateConsumer(KEY, GROUP, CONSUMER);
@@ -138,7 +133,7 @@ function claim(group: usize, ms: u64, seq: u64, minIdleMs: i64, isForced: bool):
   // An ID that was not pending starts with a delivery count of 1.
   if (existing == 0) Pending.setDeliveries(cell, 1);
   if (deliveries >= 0) Pending.setDeliveries(cell, deliveries);
-  else if (!isIdOnly) countDelivery(group, cell);
+  else if (!isIdOnly) countDelivery(cell);
   propagateOwner(group, cell);
   return CLAIMED;
 }

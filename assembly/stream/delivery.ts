@@ -10,7 +10,6 @@ import { assign, countDelivery, findGroup, hasRoomForIds } from "../streamstore/
 import { advanceGroup } from "../streamstore/lag";
 import { Consumer, Pending } from "../streamstore/stream";
 import { Args } from "../wire/args";
-import { isCompat8 } from "../wire/compat";
 import { Record } from "../wire/record";
 import { beginWrite, openedStream } from "./access";
 import { beginConsumers, consumerFor, consumersCreated, nowMs } from "./groups";
@@ -93,7 +92,7 @@ function deliverBatch(head: u32): void {
   if (consumersCreated != createdBefore && (ReadOptions.isNoAck || !delivers))
     propagateCreateConsumer(keyAt, groupAt, groupAt + 1);
   const hasRedelivered = isHistory && deliverHistory(keyAt, group, consumer, head + 1, end);
-  if (delivers || hasRedelivered || !isCompat8()) changedKeys++;
+  if (delivers || hasRedelivered) changedKeys++;
   if (isHistory) return;
   for (let i = head + 1; i < end; i++) {
     const isNew = i >= firstNew;
@@ -101,7 +100,7 @@ function deliverBatch(head: u32): void {
     if (isNew && ReadOptions.isNoAck) continue;
     const cell = assign(group, consumer, IdList.ms(i), IdList.seq(i), nowMs());
     if (isNew) Pending.setDeliveries(cell, 1);
-    else countDelivery(group, cell);
+    else countDelivery(cell);
     Consumer.setActiveAt(consumer, nowMs());
     propagateClaim(keyAt, groupAt, group, cell);
   }
@@ -118,7 +117,7 @@ function deliverHistory(keyAt: u32, group: usize, consumer: usize, from: u32, en
   for (let i = from; i < end; i++) {
     if (!seekEntry(openedStream, IdList.ms(i), IdList.seq(i))) continue;
     const cell = assign(group, consumer, IdList.ms(i), IdList.seq(i), nowMs());
-    countDelivery(group, cell);
+    countDelivery(cell);
     propagateClaim(keyAt, ReadOptions.groupAt, group, cell);
     hasDelivered = true;
   }

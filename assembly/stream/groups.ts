@@ -16,11 +16,12 @@ import {
   REFUSED_OUT_OF_MEMORY,
   REFUSED_STREAM_ID,
   REFUSED_SUBCOMMAND_SYNTAX,
-  STATE_COMMAND_MS,
+  STATE_NOW_MS,
   STATE_RESULT_LENGTH,
   STATE_RESULT_PTR,
   TYPE_STREAM,
 } from "../abi";
+import { isReplayed } from "../base/replay";
 import { parse, parsedInteger } from "../base/integers";
 import { Events } from "../keyspace/events";
 import { lookupWrite } from "../keyspace/expiry";
@@ -39,7 +40,7 @@ import { Consumer, Group, Stream } from "../streamstore/stream";
 import { Args, isWord } from "../wire/args";
 import { Record } from "../wire/record";
 import { MAX_LINE_BYTES, Reply, replyInteger, replyOk } from "../wire/reply";
-import { beginWrite, open, openToRead, openedStream, writesLikeRedis8 } from "./access";
+import { beginWrite, open, openToRead, openedStream } from "./access";
 import { createStream, removeStream } from "./change";
 import { areIds, parsedMs, parsedSeq, readAnyId, readId } from "./id";
 import { appendArgument, requestBytes, reserveRecords } from "./propagate";
@@ -47,7 +48,7 @@ import { appendArgument, requestBytes, reserveRecords } from "./propagate";
 const DOLLAR: u8 = 0x24;
 
 export function nowMs(): i64 {
-  return <i64>load<f64>(STATE_COMMAND_MS);
+  return <i64>load<f64>(STATE_NOW_MS);
 }
 
 /**
@@ -144,12 +145,12 @@ function readPosition(allowsMinMax: bool): i32 {
 }
 
 /**
- * Redis 8 limits ENTRIESREAD to the number of entries added. The limited value is propagated.
+ * Limits ENTRIESREAD to the number of entries added, and propagates the limited value. A replayed value stays.
  * @returns the result of the command if it succeeds, or REFUSED_OUT_OF_MEMORY
  */
 function limitEntriesRead(): i32 {
   const added = openedStream == 0 ? 0 : Stream.added(openedStream);
-  if (entriesRead == UNKNOWN || <u64>entriesRead <= added || !writesLikeRedis8()) return 1;
+  if (entriesRead == UNKNOWN || <u64>entriesRead <= added || isReplayed()) return 1;
   entriesRead = added;
   Record.begin();
   if (!reserveRecords(requestBytes())) return REFUSED_OUT_OF_MEMORY;

@@ -15,7 +15,6 @@ import { Name, Names } from "../streamstore/names";
 import { Idempotence, defaultDurationSeconds, defaultMaxMessages } from "../streamstore/producers";
 import { Consumer, Group, NEVER_ACTIVE, Pending, Stream } from "../streamstore/stream";
 import { Args, isWord } from "../wire/args";
-import { isCompat8 } from "../wire/compat";
 import { NOT_OPEN, closeWithArray, openReply } from "../wire/deferred";
 import {
   MAX_LINE_BYTES,
@@ -109,12 +108,12 @@ function replyWholeGroup(group: usize, limit: u64): bool {
   const pending = Group.pending(group);
   const consumers = Group.consumers(group);
   if (!Reply.reserve(GROUP_ROOM + Name.length(group))) return false;
-  replyMap(isCompat8() ? 8 : 7);
+  replyMap(8);
   replyBulkText("name");
   replyBulk(Name.ptr(group), Name.length(group));
   replyPosition(group);
   replyField("pel-count", IdTree.count(pending));
-  if (isCompat8()) replyField("nacked-count", IdTree.count(Group.nacked(group)));
+  replyField("nacked-count", IdTree.count(Group.nacked(group)));
   replyBulkText("pending");
   if (!replyPending(pending, 0, limit) || !Reply.reserve(NAME_ROOM + MAX_LINE_BYTES)) return false;
   replyBulkText("consumers");
@@ -122,11 +121,11 @@ function replyWholeGroup(group: usize, limit: u64): bool {
   for (let i: u32 = 0; i < Names.count(consumers); i++) {
     const consumer = Names.at(consumers, i);
     if (!Reply.reserve(GROUP_ROOM + Name.length(consumer))) return false;
-    replyMap(isCompat8() ? 5 : 4);
+    replyMap(5);
     replyBulkText("name");
     replyBulk(Name.ptr(consumer), Name.length(consumer));
     replyField("seen-time", Consumer.seenAt(consumer));
-    if (isCompat8()) replyField("active-time", Consumer.activeAt(consumer));
+    replyField("active-time", Consumer.activeAt(consumer));
     replyField("pel-count", IdTree.count(Consumer.pending(consumer)));
     replyBulkText("pending");
     if (!replyPending(pending, Consumer.pending(consumer), limit)) return false;
@@ -219,13 +218,13 @@ export function xinfoconsumers(): i32 {
       Reply.truncate(written);
       return REFUSED_OUT_OF_MEMORY;
     }
-    replyMap(isCompat8() ? 4 : 3);
+    replyMap(4);
     replyBulkText("name");
     replyBulk(Name.ptr(consumer), Name.length(consumer));
     replyField("pending", IdTree.count(Consumer.pending(consumer)));
     replyField("idle", max(nowMs() - Consumer.seenAt(consumer), 0));
     const activeAt = Consumer.activeAt(consumer);
-    if (isCompat8()) replyField("inactive", activeAt == NEVER_ACTIVE ? -1 : max(nowMs() - activeAt, 0));
+    replyField("inactive", activeAt == NEVER_ACTIVE ? -1 : max(nowMs() - activeAt, 0));
   }
   return 0;
 }
@@ -235,7 +234,7 @@ export function xinfoconsumers(): i32 {
  * reserved FIXED_ROOM bytes.
  */
 function replyCommonFields(moreFields: u32): void {
-  replyMap((isCompat8() ? 13 : 7) + moreFields);
+  replyMap(13 + moreFields);
   const index = Stream.index(openedStream);
   replyField("length", Stream.length(openedStream));
   replyField("radix-tree-keys", IdTree.count(index));
@@ -247,7 +246,7 @@ function replyCommonFields(moreFields: u32): void {
   replyField("entries-added", Stream.added(openedStream));
   replyBulkText("recorded-first-entry-id");
   replyId(Stream.firstMs(openedStream), Stream.firstSeq(openedStream));
-  if (isCompat8()) replyIdempotence(Idempotence.of(openedStream));
+  replyIdempotence(Idempotence.of(openedStream));
 }
 
 function replyIdempotence(state: Idempotence | null): void {

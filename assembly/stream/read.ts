@@ -31,7 +31,6 @@ import { Found, beginEntries, nextEntry, seekNewest } from "../streamstore/curso
 import { isIdBefore } from "../streamstore/idtree";
 import { Stream } from "../streamstore/stream";
 import { Args, isWord } from "../wire/args";
-import { isCompat8 } from "../wire/compat";
 import { NOT_OPEN, closeWithArray, closeWithMap, openReply } from "../wire/deferred";
 import { MAX_LINE_BYTES, Reply, replyArray, replyBulk, replyNullArray } from "../wire/reply";
 import { open, openToRead, renderId, replyEntry, openedStream } from "./access";
@@ -101,7 +100,7 @@ export function parseReadOptions(isGroup: bool): i32 {
       i++;
       if (!parse(Args.ptr(i), Args.length(i))) return REFUSED_TIMEOUT;
       if (parsedInteger < 0) return REFUSED_NEGATIVE_TIMEOUT;
-      if (isCompat8() && parsedInteger > i64.MAX_VALUE - nowMs()) return REFUSED_TIMEOUT_RANGE;
+      if (parsedInteger > i64.MAX_VALUE - nowMs()) return REFUSED_TIMEOUT_RANGE;
       ReadOptions.isBlocking = true;
     } else if (more != 0 && isWord(i, "COUNT")) {
       i++;
@@ -117,7 +116,7 @@ export function parseReadOptions(isGroup: bool): i32 {
       ReadBudget.maxBytes = parsedInteger;
     } else if (more != 0 && isWord(i, "STREAMS")) {
       if ((more & 1) != 0)
-        return isGroup && isCompat8() ? REFUSED_UNBALANCED_GROUP : REFUSED_UNBALANCED_STREAMS;
+        return isGroup ? REFUSED_UNBALANCED_GROUP : REFUSED_UNBALANCED_STREAMS;
       ReadOptions.keysAt = i + 1;
       ReadOptions.keys = more >> 1;
       return ReadBudget.maxEntries < ReadOptions.count ? REFUSED_READ_MAXCOUNT_BELOW_COUNT : 0;
@@ -129,7 +128,7 @@ export function parseReadOptions(isGroup: bool): i32 {
       if (!isGroup) return REFUSED_READ_NOACK;
       ReadOptions.isNoAck = true;
     } else if (more != 0 && isWord(i, "CLAIM")) {
-      if (!isGroup) return isCompat8() ? REFUSED_READ_CLAIM : REFUSED_SYNTAX;
+      if (!isGroup) return REFUSED_READ_CLAIM;
       i++;
       if (!parse(Args.ptr(i), Args.length(i))) return REFUSED_MIN_IDLE;
       if (parsedInteger < 0) return REFUSED_NEGATIVE_MIN_IDLE;
@@ -209,19 +208,8 @@ export function closeStreams(start: u32, keys: u32): void {
   else closeWithArray(start, keys);
 }
 
-/** True while a blocked client is checked or served as in Redis 7.0. Redis 8 simply repeats the request. */
-export let wasBlocked: bool = false;
-
-export function setBlocked(isBlocked: bool): void {
-  wasBlocked = isBlocked && !isCompat8();
-}
-
-/**
- * Returns true if the stream has an entry after the given ID. For a client that was blocked, also returns
- * true if such an entry was added and then deleted.
- */
+/** Returns true if the stream has an entry after the given ID. */
 export function hasEntryAfter(subject: usize, ms: u64, seq: u64): bool {
-  if (wasBlocked) return isIdBefore(ms, seq, Stream.lastMs(subject), Stream.lastSeq(subject));
   if (Stream.length(subject) == 0 || !isIdBefore(ms, seq, Stream.lastMs(subject), Stream.lastSeq(subject)))
     return false;
   return seekNewest(subject) && isIdBefore(ms, seq, Found.ms, Found.seq);
@@ -274,16 +262,5 @@ export function lastIdOf(key: usize, length: u32): i32 {
  */
 export function hasNewEntries(key: usize, length: u32, id: usize, idLength: u32): bool {
   if (open(lookup(slotOf(key, length), key, length)) < 0) return true;
-  setBlocked(true);
-  const hasReply = openedStream != 0 && seekStart(id, idLength);
-  setBlocked(false);
-  return hasReply;
-}
-
-/** Runs XREAD for a client that was blocked. */
-export function xreadwaited(): i32 {
-  setBlocked(true);
-  const outcome = xread();
-  setBlocked(false);
-  return outcome;
+  return openedStream != 0 && seekStart(id, idLength);
 }

@@ -4,17 +4,8 @@
 // src/commands/stream/blocking.ts. With CLAIM, idle pending entries of the group precede the new entries.
 //
 // This file writes the reply and collects the IDs. delivery.ts then updates the consumer groups.
-import {
-  LEFT_TO_HANDLER,
-  RECORDED,
-  REFUSED_GROUP_GONE,
-  REFUSED_GROUP_LAST,
-  REFUSED_GROUP_MISSING,
-  REFUSED_GROUP_NEWEST,
-  REFUSED_NO_GROUP_TO_READ,
-  REFUSED_OUT_OF_MEMORY,
-  REFUSED_STREAM_ID,
-} from "../abi";
+import { LEFT_TO_HANDLER, RECORDED, REFUSED_GROUP_LAST, REFUSED_GROUP_MISSING, REFUSED_GROUP_NEWEST, REFUSED_NO_GROUP_TO_READ, REFUSED_OUT_OF_MEMORY, REFUSED_STREAM_ID } from "../abi";
+import { isReplayed } from "../base/replay";
 import { slotOf } from "../base/crc16";
 import { lookup } from "../keyspace/expiry";
 import { beginClaimable, nextClaimable } from "../streamstore/claimorder";
@@ -23,10 +14,9 @@ import { findConsumer, findGroup } from "../streamstore/groups";
 import { IdCell, endCell, seekAfter, seekId } from "../streamstore/idtree";
 import { Consumer, Group, Pending } from "../streamstore/stream";
 import { Args } from "../wire/args";
-import { isCompat8 } from "../wire/compat";
 import { NOT_OPEN, closeWithArray, openReply } from "../wire/deferred";
 import { MAX_LINE_BYTES, Reply, replyArray, replyInteger, replyNullArray } from "../wire/reply";
-import { ID_ROOM, open, replyEntry, replyId, openedStream, writesLikeRedis8 } from "./access";
+import { ID_ROOM, open, replyEntry, replyId, openedStream } from "./access";
 import {
   beginDelivery,
   closeBatch,
@@ -38,22 +28,7 @@ import {
 import { nowMs, refuseWithArguments } from "./groups";
 import { parsedMs, parsedSeq, readId, rereadId, toNextId } from "./id";
 import { IdList } from "./idlist";
-import {
-  DOLLAR,
-  GREATER,
-  PLUS,
-  ReadBudget,
-  ReadOptions,
-  closeStreams,
-  hasEntryAfter,
-  isSingleChar,
-  openKey,
-  parseReadOptions,
-  reopenKey,
-  replyKey,
-  setBlocked,
-  wasBlocked,
-} from "./read";
+import { DOLLAR, GREATER, PLUS, ReadBudget, ReadOptions, closeStreams, hasEntryAfter, isSingleChar, openKey, parseReadOptions, reopenKey, replyKey } from "./read";
 
 /** XREADGROUP GROUP group consumer [COUNT count] [MAXCOUNT count] [MAXSIZE bytes] [BLOCK milliseconds] [CLAIM min-idle-time] [NOACK] STREAMS key [key ...] id [id ...] */
 export function xreadgroup(): i32 {
@@ -122,14 +97,10 @@ function checkKey(index: u32): i32 {
   const refused = openKey(index);
   if (refused < 0) return refused;
   const keyAt = ReadOptions.keysAt + index;
-  if (openedStream == 0 || readingGroup() == 0) {
-    return wasBlocked
-      ? REFUSED_GROUP_GONE
-      : refuseWithArguments(REFUSED_NO_GROUP_TO_READ, keyAt, ReadOptions.groupAt);
-  }
+  if (openedStream == 0 || readingGroup() == 0) return refuseWithArguments(REFUSED_NO_GROUP_TO_READ, keyAt, ReadOptions.groupAt);
   const idAt = keyAt + ReadOptions.keys;
   if (isSingleChar(idAt, DOLLAR)) return REFUSED_GROUP_LAST;
-  if (isSingleChar(idAt, PLUS) && isCompat8()) return REFUSED_GROUP_NEWEST;
+  if (isSingleChar(idAt, PLUS)) return REFUSED_GROUP_NEWEST;
   return isSingleChar(idAt, GREATER) || readId(idAt) ? 0 : REFUSED_STREAM_ID;
 }
 
@@ -149,7 +120,7 @@ function replyFor(index: u32): bool {
   if (!isNew) ReadOptions.minIdleMs = -1;
   const hasNew = isNew && hasMore(group);
   if (ReadBudget.isSpent() || (isNew && !hasNew && !mayClaim(group, ReadOptions.minIdleMs)))
-    return !writesLikeRedis8() || IdList.add(index, 0);
+    return isReplayed() || IdList.add(index, 0);
   const head = IdList.count;
   if (!IdList.add(index, 0) || !replyKey(keyAt)) return false;
   const start = openReply();
@@ -272,14 +243,6 @@ function deliverServed(): bool {
   return true;
 }
 
-/** Runs XREADGROUP for a client that was blocked. */
-export function xreadgroupwaited(): i32 {
-  setBlocked(true);
-  const outcome = xreadgroup();
-  setBlocked(false);
-  return outcome;
-}
-
 /**
  * Engine export for src/commands/stream/blocking.ts. Returns true if XREADGROUP has entries or an error for the key.
  * @param minIdleMs the argument of CLAIM, or -1
@@ -293,8 +256,5 @@ export function hasEntriesForGroup(
 ): bool {
   if (open(lookup(slotOf(key, length), key, length)) < 0 || openedStream == 0) return true;
   const group = findGroup(openedStream, name, nameLength);
-  setBlocked(minIdleMs < 0);
-  const hasReply = group == 0 || hasMore(group) || mayClaim(group, <i64>min(minIdleMs, f64.MAX_SAFE_INTEGER));
-  setBlocked(false);
-  return hasReply;
+  return group == 0 || hasMore(group) || mayClaim(group, <i64>min(minIdleMs, f64.MAX_SAFE_INTEGER));
 }

@@ -15,7 +15,7 @@ import { dropAll, insertId, removeCell } from "./idchange";
 import { copyIds } from "./idcopy";
 import { ID_BYTES, IdCell, IdTree, cellAfter, findId, isIdBefore, seekAfter, seekId } from "./idtree";
 import { Names } from "./names";
-import { Group, HAS_TIME_INDEX, IS_INDEXING, Pending, Stream, USES_NACK } from "./stream";
+import { Group, HAS_TIME_INDEX, IS_INDEXING, Pending, Stream } from "./stream";
 
 /** Number of NACKed IDs in all streams that have not been freed yet. */
 export let nackedTotal: u32 = 0;
@@ -64,7 +64,6 @@ export function enqueue(group: usize, cell: usize): bool {
   assignSerial(group, cell);
   if (!Pending.isNacked(cell)) return !hasTimeIndex(group) || insert(group, cell);
   if (!insert(group, cell)) return false;
-  Group.setFlags(group, Group.flags(group) | USES_NACK);
   nackedTotal++;
   return true;
 }
@@ -182,7 +181,7 @@ export function nextClaimable(stream: usize, group: usize, latestMs: i64): usize
 /** Copies the claim order to a new group. Returns false if out of memory, leaving a partial copy. */
 export function copyQueues(from: usize, to: usize): bool {
   Group.setSerial(to, Group.serial(from));
-  Group.setFlags(to, Group.flags(from) & USES_NACK);
+  Group.setFlags(to, 0);
   nackedTotal += IdTree.count(Group.nacked(from));
   return copyIds(Group.nacked(from), Group.nacked(to));
 }

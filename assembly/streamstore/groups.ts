@@ -3,13 +3,12 @@
 // owns it, and in the group's PEL together with a pointer to that consumer. A PEL is a B+tree (idtree.ts).
 // An ID that XNACK has released stays in the group's PEL without an owner.
 import { canAllocate } from "../heap/heap";
-import { isCompat8 } from "../wire/compat";
 import { dequeue, dropQueues, dropTimeIndex, enqueue, hasTimeIndex } from "./claimorder";
 import { dropAll, dropRange, insertId, removeCell } from "./idchange";
 import { releaseIds } from "./idrelease";
 import { ID_BYTES, IdCell, NODE_BYTES, cellAfter, endCell, findId, seekId } from "./idtree";
 import { Names, findName, insertName, nameIndex, removeLastName, removeNameAt } from "./names";
-import { CONSUMER_BYTES, Consumer, GROUP_BYTES, Group, PENDING, Pending, Stream, USES_NACK } from "./stream";
+import { CONSUMER_BYTES, Consumer, GROUP_BYTES, Group, PENDING, Pending, Stream } from "./stream";
 
 /** Number of groups in all streams that have not been freed yet. */
 export let groupTotal: u32 = 0;
@@ -87,14 +86,10 @@ export function assign(group: usize, consumer: usize, ms: u64, seq: u64, deliver
   return cell;
 }
 
-/**
- * Increments a delivery count. The greatest count overflows in Redis 7.0, but must not do so once XNACK FATAL
- * may have set it.
- */
-export function countDelivery(group: usize, cell: usize): void {
+/** Increments a delivery count, up to 2^63 - 1. */
+export function countDelivery(cell: usize): void {
   const count = Pending.deliveries(cell);
-  if (count >= <u64>i64.MAX_VALUE && (isCompat8() || (Group.flags(group) & USES_NACK) != 0)) return;
-  Pending.setDeliveries(cell, count + 1);
+  if (count < <u64>i64.MAX_VALUE) Pending.setDeliveries(cell, count + 1);
 }
 
 /** Removes an ID from the group's PEL and its owner's PEL. Returns false if the ID was not pending. */

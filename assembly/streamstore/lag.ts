@@ -1,7 +1,6 @@
 // Consumer group lag: the number of entries added to a stream after the group's last delivered ID. The lag is
 // computed from the stream's entries-added counter and the group's entries-read counter. It may be unknown if
 // XDEL has deleted entries from the middle of the stream.
-import { isCompat8 } from "../wire/compat";
 import { isIdBefore } from "./idtree";
 import { Group, Stream } from "./stream";
 
@@ -12,15 +11,11 @@ function isBeforeFirst(stream: usize, ms: u64, seq: u64): bool {
   return isIdBefore(ms, seq, Stream.firstMs(stream), Stream.firstSeq(stream));
 }
 
-/**
- * Returns true if XDEL has deleted an entry at or after the given ID. Redis 7.0 ignores deletions before
- * the stream's first entry.
- */
+/** Returns true if XDEL has deleted an entry at or after the given ID. */
 function hasGapFrom(stream: usize, ms: u64, seq: u64): bool {
   const deletedMs = Stream.deletedMs(stream);
   const deletedSeq = Stream.deletedSeq(stream);
   if (Stream.length(stream) == 0 || (deletedMs | deletedSeq) == 0) return false;
-  if (!isCompat8() && isBeforeFirst(stream, deletedMs, deletedSeq)) return false;
   return !isIdBefore(deletedMs, deletedSeq, ms, seq);
 }
 
@@ -37,7 +32,7 @@ export function estimateRead(stream: usize, ms: u64, seq: u64): i64 {
   if (length == 0) return added;
   const deletedMs = Stream.deletedMs(stream);
   const deletedSeq = Stream.deletedSeq(stream);
-  if (isCompat8() && (ms | seq) != 0 && isIdBefore(ms, seq, deletedMs, deletedSeq)) return UNKNOWN;
+  if ((ms | seq) != 0 && isIdBefore(ms, seq, deletedMs, deletedSeq)) return UNKNOWN;
   if (ms == Stream.lastMs(stream) && seq == Stream.lastSeq(stream)) return added;
   const firstMs = Stream.firstMs(stream);
   const firstSeq = Stream.firstSeq(stream);
@@ -55,11 +50,9 @@ export function computeLag(stream: usize, group: usize): bool {
   if (added == 0) return true;
   const ms = Group.lastMs(group);
   const seq = Group.lastSeq(group);
-  if (isCompat8()) {
     computedLag = Stream.length(stream);
     const hasNoGap = isBeforeFirst(stream, Stream.deletedMs(stream), Stream.deletedSeq(stream));
     if (computedLag == 0 || (hasNoGap && isBeforeFirst(stream, ms, seq))) return true;
-  }
   let read = Group.read(group);
   if (read == UNKNOWN || hasGapFrom(stream, ms, seq)) {
     read = estimateRead(stream, ms, seq);
@@ -74,9 +67,7 @@ export function advanceGroup(stream: usize, group: usize, ms: u64, seq: u64): vo
   const lastMs = Group.lastMs(group);
   const lastSeq = Group.lastSeq(group);
   if (!isIdBefore(lastMs, lastSeq, ms, seq)) return;
-  const mayHaveSkipped = isCompat8()
-    ? isBeforeFirst(stream, lastMs, lastSeq) || hasGapFrom(stream, lastMs, lastSeq)
-    : hasGapFrom(stream, ms, seq);
+  const mayHaveSkipped = isBeforeFirst(stream, lastMs, lastSeq) || hasGapFrom(stream, lastMs, lastSeq);
   if (Group.read(group) != UNKNOWN && !mayHaveSkipped) Group.setRead(group, Group.read(group) + 1);
   else if (Stream.added(stream) != 0) Group.setRead(group, estimateRead(stream, ms, seq));
   Group.setLast(group, ms, seq);

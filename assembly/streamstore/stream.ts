@@ -131,10 +131,8 @@ const FLAGS: usize = 88;
 
 /** Group flag: the tree `byTime` is maintained. */
 export const HAS_TIME_INDEX: u32 = 1;
-/** Group flag: the group has or had NACKed IDs. */
-export const USES_NACK: u32 = 2;
 /** Group flag: the tree `byTime` is still being built. */
-export const IS_INDEXING: u32 = 4;
+export const IS_INDEXING: u32 = 2;
 
 export abstract class Group {
   static init(group: usize): void {

@@ -18,7 +18,6 @@ import { MAX_DOUBLE_BYTES, renderShortDouble } from "../base/doubletext";
 import { allocBuffer, resizeBuffer } from "../heap/buffers";
 import { free, roundUp } from "../heap/heap";
 import { render, width } from "../base/integers";
-import { renderScore } from "./compat";
 import { writeHead } from "./head";
 
 const INITIAL_CAPACITY: u32 = 65536;
@@ -169,15 +168,7 @@ export function replyBulkInteger(value: i64): void {
 
 /** Writes a double (in RESP2, a bulk string). Reserve MAX_LINE_BYTES first. */
 export function replyDouble(value: f64): void {
-  replyDoubleText(renderScore(value, DOUBLE));
-}
-
-/** Writes a double in Redis 8's notation, whatever `compat-version` is. Reserve MAX_LINE_BYTES first. */
-export function replyShortDouble(value: f64): void {
-  replyDoubleText(renderShortDouble(value, DOUBLE));
-}
-
-function replyDoubleText(length: u32): void {
+  const length = renderShortDouble(value, DOUBLE);
   if (load<u32>(STATE_PROTOCOL) != 3) return replyBulk(DOUBLE, length);
   const at = Reply.end();
   store<u8>(at, 0x2c);

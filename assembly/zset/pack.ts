@@ -1,12 +1,12 @@
 // Implements the listpack encoding of a small sorted set. As in Redis, the listpack is a sequence of
 // member-score pairs, ordered by score and then by the member's bytes. An integral score is stored as an
-// integer, and any other score as text, in the notation of `compat-version` at the time of the write.
+// integer, and any other score as text, which has 17 digits if Redis 7.0 wrote it.
 //
 // A pair is identified by the address of its member element. Nothing here allocates: the caller resizes the
 // listpack's heap block before inserting and after removing.
 import { compare } from "../base/bytes";
 import { parseDouble, parsedDouble } from "../base/double";
-import { MAX_DOUBLE_BYTES, isInteger } from "../base/doubletext";
+import { MAX_DOUBLE_BYTES, isInteger, renderShortDouble } from "../base/doubletext";
 import { Listpack, findElement, listpackCount, replaceBytes } from "../formats/listpack";
 import {
   elementBytes,
@@ -20,7 +20,6 @@ import {
   writeElement,
   writeInteger,
 } from "../formats/listpackelement";
-import { renderScore } from "../wire/compat";
 
 const TEXT: usize = memory.data(MAX_DOUBLE_BYTES);
 
@@ -70,7 +69,7 @@ export function pairBytes(at: usize): u32 {
 
 function scoreSize(score: f64): u32 {
   if (isInteger(score)) return integerSize(<i64>score);
-  return elementSize(TEXT, renderScore(score, TEXT));
+  return elementSize(TEXT, renderShortDouble(score, TEXT));
 }
 
 /** Inserts a pair in sort order. The block must have enough space, and the member must not be present. */
@@ -84,7 +83,7 @@ export function insertPair(lp: usize, member: usize, length: u32, score: f64): v
 export function writePair(at: usize, member: usize, length: u32, score: f64): usize {
   const next = writeElement(at, member, length);
   if (isInteger(score)) return writeInteger(next, <i64>score);
-  return writeElement(next, TEXT, renderScore(score, TEXT));
+  return writeElement(next, TEXT, renderShortDouble(score, TEXT));
 }
 
 /** Removes `count` pairs, starting at `at`. */

@@ -8,7 +8,6 @@ import {
   REFUSED_WRONG_TYPE,
 } from "../abi";
 import { Args, isWord } from "../wire/args";
-import { isCompat8 } from "../wire/compat";
 import { lookupRead } from "../keyspace/expiry";
 import {
   MAX_LINE_BYTES,
@@ -79,7 +78,7 @@ export function zrevrank(): i32 {
 function replyRank(isReverse: bool): i32 {
   if (Args.count() > 4) return REFUSED_ARITY;
   const withScore = Args.count() == 4;
-  if (withScore && !isWord(3, "WITHSCORE")) return isCompat8() ? REFUSED_SYNTAX : REFUSED_ARITY;
+  if (withScore && !isWord(3, "WITHSCORE")) return REFUSED_SYNTAX;
   if (withScore && !Reply.reserve(3 * MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const opened = openRead();
   if (opened < 0) return opened;

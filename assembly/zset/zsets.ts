@@ -15,7 +15,6 @@ import {
   REFUSED_ZADD_NX_XX,
 } from "../abi";
 import { Args, isWord } from "../wire/args";
-import { isCompat8 } from "../wire/compat";
 import { Notation, parseDouble, parsedDouble } from "../base/double";
 import { Events } from "../keyspace/events";
 import { lookupWrite } from "../keyspace/expiry";
@@ -88,9 +87,9 @@ function add(given: u32): i32 {
   // Adding a single pair either succeeds or changes nothing. With several pairs, check memory up front so
   // that the command cannot fail halfway.
   if (Args.count() > first + 2 && !hasRoomForPairs(first)) return REFUSED_OUT_OF_MEMORY;
-  // Redis 8 chooses the encoding by the number of pairs, including duplicates.
-  const expected: u32 = isCompat8() ? (Args.count() - first) >> 1 : 1;
-  if (zset != 0 && isCompat8()) {
+  // Redis chooses the encoding by the number of pairs, including duplicates.
+  const expected = (Args.count() - first) >> 1;
+  if (zset != 0) {
     zset = expectMembers(zset, expected);
     if (zset == 0) return REFUSED_OUT_OF_MEMORY;
   }

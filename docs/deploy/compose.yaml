@@ -54,8 +54,6 @@ configs:
       masterauth ${SLOTMESH_PASSWORD}
       cluster-bus-secret ${SLOTMESH_BUS_SECRET:?set it to the output of openssl rand -hex 32}
       metrics-port 9121
-      # The nodes report Redis 8. Some client libraries turn features off for a server below 7.4.
-      compat-version 8
 
 volumes:
   host-1:

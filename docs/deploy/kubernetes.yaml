@@ -1,5 +1,5 @@
 # A slotmesh cluster of three pods with two nodes each. It needs the Secret `slotmesh` with the key `secrets.conf`.
-# `slotmesh init DIR --kubernetes NAMESPACE` writes that Secret, with `compat-version 8` for a new cluster.
+# `slotmesh init DIR --kubernetes NAMESPACE` writes that Secret.
 # See docs/operators/deploy.md.
 apiVersion: v1
 kind: ConfigMap

@@ -1,5 +1,4 @@
 // The commands and categories that ACL rules can name. commands/acl/catalog.ts derives them from the rows.
-import type { CompatVersion } from "../resp/compatibility.ts";
 
 export interface AclCommand {
   /** The id in the command table. */
@@ -8,8 +7,6 @@ export interface AclCommand {
   readonly name: string;
   /** The command's id and the ids of its subcommands. A rule for the command applies to all of them. */
   readonly ids: readonly number[];
-  /** False for a command that Redis 7.0 does not have. */
-  readonly isInRedis7: boolean;
   /** The names of the commands that do to one key what this command does to keys that it does not name. */
   readonly equivalents: readonly string[];
 }
@@ -26,7 +23,6 @@ export interface AclEnvironment {
   readonly catalog: Catalog;
   /** `acl-pubsub-default`: a new selector starts with all channels. */
   readonly allowsChannelsByDefault: boolean;
-  readonly compatVersion: CompatVersion;
   /** Returns the SHA-256 digest in hexadecimal. */
   hashPassword(password: Uint8Array): string;
 }

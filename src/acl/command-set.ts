@@ -1,7 +1,6 @@
 // The commands that a selector allows, and the rules that change them: `+get`, `-@admin`, `+select|0`.
 import { lowerAscii } from "../base/ascii.ts";
-import { byteText } from "../base/byte-text.ts";
-import type { AclCommand, AclEnvironment, Catalog } from "./catalog.ts";
+import type { AclCommand, AclEnvironment } from "./catalog.ts";
 import { isModuleRule, isPeerOnlyRule } from "./peer-names.ts";
 import { hasSeparator, RuleError } from "./rule-error.ts";
 
@@ -14,8 +13,6 @@ export class CommandSet {
   #isSubtractive = false;
   /** The rules since the last `@all`, in order, by the name in each rule. */
   #written = new Map<string, string>();
-  /** Regrouping is slow, and a host's proxy lists all users every second. */
-  #regrouped: readonly string[] | undefined;
 
   constructor(private readonly environment: AclEnvironment) {
     this.allowed = new Uint8Array(environment.catalog.commands.size);
@@ -48,7 +45,6 @@ export class CommandSet {
 
   /** Applies a rule that starts with `+` or `-`. Throws RuleError. */
   apply(rule: string): void {
-    this.#regrouped = undefined;
     const bit = rule.startsWith("+") ? 1 : 0;
     const name = lowerAscii(rule.slice(1));
     if (name === "@all") {
@@ -71,8 +67,10 @@ export class CommandSet {
   }
 
   #assign(commands: readonly AclCommand[], bit: number): void {
-    assign(this.allowed, commands, bit);
-    for (const { id } of commands) this.#firstArguments.delete(id);
+    for (const { id, ids } of commands) {
+ for (const each of ids) this.allowed[each] = bit;
+ this.#firstArguments.delete(id);
+}
   }
 
   /**
@@ -91,7 +89,7 @@ export class CommandSet {
     if (!name.includes("|"))
       for (const other of this.#written.keys()) if (other.startsWith(`${name}|`)) this.#written.delete(other);
     this.#written.delete(name);
-    this.#written.set(name, signOf(bit) + name);
+    this.#written.set(name, `${bit === 1 ? "+" : "-"}${name}`);
   }
 
   /** @param rule `+command|argument` */
@@ -108,75 +106,8 @@ export class CommandSet {
     this.#firstArguments.set(command.id, words);
   }
 
-  /** Returns rules that produce this set. Redis 8 keeps them as written, and Redis 7.0 regroups them. */
+  /** Returns the rules as they were written, without those that later rules have replaced. */
   describe(): string[] {
-    const base = this.#isSubtractive ? 1 : 0;
-    const written = [...this.#written.values()];
-    // Regrouping would lose the rules for commands that slotmesh lacks, and the categories of modules.
-    const isVerbatim =
-      this.environment.compatVersion === "8" ||
-      written.some((rule) => isPeerOnlyRule(rule) || isModuleRule(rule));
-    return [`${signOf(base)}@all`, ...(isVerbatim ? written : (this.#regrouped ??= this.#regroup(base)))];
-  }
-
-  /** Returns the differences from `base`: first categories, then single commands. */
-  #regroup(base: number): string[] {
-    const { catalog } = this.environment;
-    const rules: string[] = [];
-    const described = new Uint8Array(this.allowed.length).fill(base);
-    for (const category of cachedCategories(catalog, this.allowed, base)) {
-      rules.push(`${signOf(1 - base)}@${category}`);
-      assign(described, catalog.categories.get(category)!, 1 - base);
-    }
-    for (const command of catalog.commands.values()) {
-      const bit = this.allowed[command.id]!;
-      // A rule that names an untrusted command would make the command trusted.
-      if (bit !== described[command.id] && (bit === 0 || this.trusts(command.name))) {
-        rules.push(signOf(bit) + command.name);
-        assign(described, [command], bit);
-      }
-      if (bit === 0)
-        for (const word of this.firstArgumentsOf(command.id)) rules.push(`+${command.name}|${word}`);
-    }
-    return rules;
-  }
-}
-
-const signOf = (bit: number): string => (bit === 1 ? "+" : "-");
-
-function assign(bits: Uint8Array, commands: readonly AclCommand[], bit: number): void {
-  for (const { ids } of commands) for (const id of ids) bits[id] = bit;
-}
-
-const MAX_CACHED_SETS = 4096;
-const categoryCaches = new WeakMap<Catalog, Map<string, readonly string[]>>();
-
-/** Of thousands of users, most have the same commands. */
-function cachedCategories(catalog: Catalog, allowed: Uint8Array, base: number): readonly string[] {
-  const cache = categoryCaches.get(catalog) ?? new Map<string, readonly string[]>();
-  categoryCaches.set(catalog, cache);
-  const key = base + byteText(allowed);
-  if (cache.size > MAX_CACHED_SETS) cache.clear();
-  if (!cache.has(key)) cache.set(key, [...coveringCategories(catalog, allowed, base)]);
-  return cache.get(key)!;
-}
-
-/**
- * Greedily picks categories in which most commands differ from `base`: first the one that needs the fewest
- * exceptions, then the largest. Newer commands do not count, so that the choice is the same as in Redis 7.0.
- */
-function* coveringCategories({ categories }: Catalog, allowed: Uint8Array, base: number): Iterable<string> {
-  const remaining = allowed.slice();
-  for (;;) {
-    const [best] = Array.from(categories, ([name, members]) => {
-      const counted = members.filter(({ isInRedis7 }) => isInRedis7);
-      const exceptions = counted.filter(({ id }) => remaining[id] === base).length;
-      return { name, members, exceptions, covered: counted.length - exceptions };
-    })
-      .filter(({ covered, exceptions }) => covered > exceptions)
-      .toSorted((a, b) => a.exceptions - b.exceptions || b.covered - a.covered);
-    if (best === undefined) return;
-    assign(remaining, best.members, base);
-    yield best.name;
+    return [this.#isSubtractive ? "+@all" : "-@all", ...this.#written.values()];
   }
 }

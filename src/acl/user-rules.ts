@@ -51,8 +51,7 @@ export class UserRules {
   get flags(): string[] {
     const flags = [this.#isEnabled ? "on" : "off"];
     if (this.#isPasswordless) flags.push("nopass");
-    if (this.#payloadFlag !== undefined) flags.push(this.#payloadFlag);
-    else if (this.environment.compatVersion === "8") flags.push("sanitize-payload");
+    flags.push(this.#payloadFlag ?? "sanitize-payload");
     return flags;
   }
 

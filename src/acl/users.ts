@@ -164,9 +164,9 @@ export class Users {
     this.delete([...this.#byName.keys()].filter((name) => !kept.has(name)));
   }
 
-  /** Replaces all users. Redis 8 changes existing users in place, and Redis 7.0 only the default user. */
+  /** Replaces all users. An existing user changes in place, so its clients stay connected. */
   replaceAll(definitions: UserDefinitions): void {
-    this.retain(this.environment.compatVersion === "8" ? definitions : new Map());
+    this.retain(definitions);
     for (const [name, rules] of definitions) this.define(name, rules);
   }
 

@@ -50,10 +50,10 @@ export function timeoutAt(ctx: Context, args: Args, index: number): number {
   return checkedTimeoutMs(ctx, value);
 }
 
-/** Redis 7.0 rejects a timeout above 64 bits as negative. Redis 8 requires that its deadline fits in 64 bits. */
+/** Rejects a negative timeout, and one whose deadline does not fit in 64 bits. */
 export function checkedTimeoutMs(ctx: Context, ms: bigint): number {
-  if (ctx.server.compatVersion === "8" && INT64_LIMIT - ms <= ctx.nowMs) throw TIMEOUT_OUT_OF_RANGE;
-  if (ms < 0n || ms >= INT64_LIMIT) throw NEGATIVE_TIMEOUT;
+  if (INT64_LIMIT - ms <= ctx.nowMs) throw TIMEOUT_OUT_OF_RANGE;
+  if (ms < 0n) throw NEGATIVE_TIMEOUT;
   return Number(ms);
 }
 

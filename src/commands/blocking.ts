@@ -5,14 +5,7 @@ import { TYPE_NONE } from "../../assembly/abi.ts";
 import type { Args } from "../engine/args.ts";
 import type { EngineCommand } from "../engine/exports.ts";
 import type { TypeCode } from "../engine/keyspace/value-types.ts";
-import {
-  COUNT_NOT_POSITIVE,
-  NOT_A_TIME,
-  NUMKEYS_NOT_POSITIVE,
-  SYNTAX,
-  WRONG_TYPE,
-  type ReplyError,
-} from "../resp/errors.ts";
+import { COUNT_NOT_POSITIVE, NOT_A_TIME, NUMKEYS_NOT_POSITIVE, SYNTAX, WRONG_TYPE } from "../resp/errors.ts";
 import type { Reply } from "../resp/reply.ts";
 import { checkedTimeoutMs, INT64_LIMIT } from "./arguments.ts";
 import type { Client, Context } from "./context.ts";
@@ -32,11 +25,8 @@ export interface WaitCondition {
    * key does.
    */
   has?(ctx: Context, key: Uint8Array): boolean;
-  /**
-   * Error that unblocks the client when one of its keys no longer contains a value of `type`. If omitted, the
-   * client stays blocked. Under `compat-version 8`, `take` is called instead and throws its own error.
-   */
-  readonly errorIfDeleted?: ReplyError;
+  /** True if `take` also runs, to throw its error, when a key no longer contains a value of `type`. */
+  readonly endsOnDeletion?: boolean;
   /** True if `has` can become true without a write, so that it must be polled. */
   readonly dependsOnTime?: boolean;
   /** True if `has` can become true when an existing list grows. */
@@ -87,12 +77,9 @@ export function serveOrBlock(
   const key = firstExisting(ctx, keys, condition.type);
   if (key !== undefined) return condition.take(ctx, key, reply);
   if (ctx.client.cannotBlock) return reply.nullArray();
-  // Redis 7.0 serves the client from the key that became ready. Redis 8 checks all keys again.
-  const take: WaitCondition["take"] = (context, ready, laterReply) => {
-    const first =
-      context.server.compatVersion === "8" ? firstExisting(context, keys, condition.type) : undefined;
-    condition.take(context, first ?? ready, laterReply);
-  };
+  // An earlier key than the one that became ready may have data too.
+  const take: WaitCondition["take"] = (context, ready, laterReply) =>
+    condition.take(context, firstExisting(context, keys, condition.type) ?? ready, laterReply);
   ctx.server.blocking.wait(ctx.client, keys, { ...condition, take }, timeoutMs);
 }
 

@@ -14,7 +14,6 @@ import type { Rdb } from "../engine/rdb.ts";
 import type { SplitRecord } from "../migration/split-records.ts";
 import type { PsyncRequest } from "../replication/psync.ts";
 import type { LinkState } from "../replication/replica.ts";
-import type { CompatVersion } from "../resp/compatibility.ts";
 import type { Reply, Slice } from "../resp/reply.ts";
 import type { Sharding } from "../resp/sharded-connection.ts";
 import type { AliasCommand } from "../search/aliases.ts";
@@ -183,7 +182,7 @@ export interface Client {
   readonly isInScript: boolean;
   /** True for a command of a script or of EXEC. */
   readonly isExecuting: boolean;
-  /** The result of the running script's first TIME, which `compat-version 8` repeats until the script is busy. */
+  /** The result of the running script's first TIME, which later calls repeat until the script is busy. */
   scriptTimeUs: number | undefined;
   /**
    * True if the current request must not block, because it is part of a transaction or of the replication
@@ -250,7 +249,6 @@ export interface Pipelines {
 /** The server's subsystems. Each command family declares the interface that it needs, and is listed here. */
 export interface Server {
   readonly clusterEnabled: boolean;
-  readonly compatVersion: CompatVersion;
   /**
    * True if all keys of a request must be in the same slot, which is the case once the node is part of a
    * cluster.

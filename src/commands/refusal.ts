@@ -16,7 +16,6 @@ import { byteText } from "../base/byte-text.ts";
 import type { Args } from "../engine/args.ts";
 import type { Memory } from "../engine/memory.ts";
 import { refusal, refusalWithArguments } from "../engine/refused.ts";
-import type { CompatVersion } from "../resp/compatibility.ts";
 import {
   ReplyError,
   invalidCoordinates,
@@ -43,7 +42,7 @@ export interface QuotedArgs {
 }
 
 /** Returns the error for a request whose command or subcommand `table.resolve` did not find. */
-export function notFound(table: CommandTable, args: QuotedArgs, version: CompatVersion): ReplyError {
+export function notFound(table: CommandTable, args: QuotedArgs): ReplyError {
   const name = args.bytes(0);
   const container = table.lookup(name, 0, name.length);
   if (container !== UNKNOWN) {
@@ -54,7 +53,7 @@ export function notFound(table: CommandTable, args: QuotedArgs, version: CompatV
   const unsupported = unsupportedSearchCommand(quoted(name, QUOTED_LIMIT));
   if (unsupported !== undefined) return unsupported;
   const text = `ERR unknown command '${quoted(name, QUOTED_LIMIT)}'`;
-  if (args.count === 1 && version === "8") return new ReplyError(text);
+  if (args.count === 1) return new ReplyError(text);
   let shown = "";
   for (let i = 1; i < args.count && shown.length < QUOTED_LIMIT; i++) {
     shown += `'${quoted(args.bytes(i), QUOTED_LIMIT - shown.length)}' `;

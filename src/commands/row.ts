@@ -223,7 +223,7 @@ export interface Command {
   readonly listsNames?: true;
   /** The command changes the client's database. */
   readonly selectsDatabase?: true;
-  /** How `compat-version 8` changes the command: scripts may call it, or it fails when memory is full. */
+  /** How the command departs from its flags: scripts may call it, or it fails when memory is full. */
   readonly inRedis8?: "scriptable" | "denyoom";
   /** The command does not clear the client's ASKING flag, even if it is rejected. */
   readonly keepsAsking?: true;

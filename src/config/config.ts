@@ -10,7 +10,6 @@ import { BUS_OFFSET } from "../cluster/options.ts";
 import type { Configuration, ConfigPairs, ConfigSetError } from "../commands/administration.ts";
 import { withClusterModeHint } from "../commands/cluster-mode.ts";
 import { memoryShareBytes } from "../io/resources.ts";
-import type { CompatVersion } from "../resp/compatibility.ts";
 import { DESCRIPTIONS } from "./descriptions.ts";
 import type { Directive } from "./directive.ts";
 import { DIRECTIVES, type Name, type NameOf, type ValueOf, findDirective } from "./directives.ts";
@@ -184,11 +183,6 @@ export class Config implements Configuration {
   get mode(): "sentinel" | "cluster" | "standalone" {
     if (this.isSentinel) return "sentinel";
     return this.flag("cluster-enabled") ? "cluster" : "standalone";
-  }
-
-  /** The Redis version to follow where Redis 8 changed a reply. Every reader of `compat-version` uses this. */
-  get compatVersion(): CompatVersion {
-    return this.value("compat-version");
   }
 
   value<N extends Name>(name: N): ValueOf<N> {
@@ -409,7 +403,7 @@ export class Config implements Configuration {
     const globs = patterns.filter(isGlob).map((text) => new Glob(bytesOf(text), { ignoreCase: true }));
     for (const name of globs.length === 0 ? [] : NAMES) {
       const { alias, hidden, supported } = directiveOf(name);
-      const isListed = hidden !== "row" || (supported === true && this.compatVersion === "8");
+      const isListed = hidden !== "row" || supported === true;
       for (const spelling of [isListed ? name : undefined, hidden === undefined ? alias : undefined]) {
         if (spelling === undefined) continue;
         const bytes = bytesOf(spelling);

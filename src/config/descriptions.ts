@@ -87,7 +87,7 @@ export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
   "availability-zone":
     "zone reported in HELLO, INFO, CLUSTER SLOTS and CLUSTER SHARDS; letters, digits and `_-.:/` only",
   "extended-redis-compatibility":
-    "the server always identifies itself as Redis; `compat-version` chooses the version",
+    "the server always identifies itself as Redis",
 
   maxmemory: "memory limit for keys and values; 0 = up to memory-ceiling",
   "memory-ceiling": "size of the engine's memory, including its reserve; from 16mb to 4gb",
@@ -150,7 +150,7 @@ export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
   "ts-retention-policy": "default retention of a new time series, in milliseconds; 0 keeps all samples",
   "zset-max-listpack-entries": `maximum number of members of a sorted set ${LISTPACK}`,
   "zset-max-listpack-value": `maximum size in bytes of a sorted set member ${LISTPACK}`,
-  "compat-version": "the Redis version to follow where Redis 8 changed a reply: 7.0 or 8",
+  "compat-version": "no effect: replies always follow Redis 8",
   "sanitize-dump-payload": "any value is accepted: RDB files and RESTORE payloads are always fully validated",
 
   "slowlog-log-slower-than": "minimum duration in microseconds of a command in the slow log; -1 = disabled",

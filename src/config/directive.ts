@@ -17,10 +17,7 @@ export interface Directive<V = unknown> {
    * warning. False: only the default is accepted, because ignoring another value could weaken security or lose data.
    */
   readonly supported: boolean | "ignored";
-  /**
-   * Hides the directive or its alias from CONFIG GET patterns: Redis 7.0 hides it too, or it is newer.
-   * `compat-version 8` lists every directive that has an effect.
-   */
+  /** Hides the alias from CONFIG GET patterns. `row` also hides the directive, unless it has an effect. */
   readonly hidden?: "row" | "alias";
   /** CONFIG REWRITE removes a line with the default value, so that a release without the directive can read the file. */
   readonly omitsDefault?: true;

@@ -20,15 +20,12 @@ import {
   throwConfigError,
 } from "./lines.ts";
 
-/** @param config provides `acl-pubsub-default` and `compat-version`. Without it, new users have no channels. */
+/** @param config provides `acl-pubsub-default`. Without it, new users have no channels. */
 export function aclEnvironment(table: CommandTable, config?: Config): AclEnvironment {
   return {
     catalog: catalogOf(table),
     get allowsChannelsByDefault() {
       return config?.value("acl-pubsub-default") === "allchannels";
-    },
-    get compatVersion() {
-      return config?.compatVersion ?? "7.0";
     },
     hashPassword: (password) => digest("sha256", password),
   };

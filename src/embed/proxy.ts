@@ -104,7 +104,6 @@ export class EmbeddedProxy {
     const { users } = layers.access.acl;
     users.onRevised = () => void this.#update();
     const inputs = [
-      config.compatVersion,
       config.text("masterauth"),
       ...users.all().map(({ rules }) => rules),
     ];

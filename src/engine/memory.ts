@@ -17,7 +17,7 @@ import { makeEngine } from "./instances.ts";
 import { SharedStrings } from "./keyspace/shared-strings.ts";
 import { prepareRegex, testRegex } from "./regex/matcher.ts";
 
-const EVENT_HEADER_BYTES = 16;
+const EVENT_HEADER_BYTES = 12;
 /** The bits of the classes that select modifications of any kind. */
 const ANY_CHANGE =
   (1 << (abi.CLASS_MODIFIED >>> 8)) | (1 << (abi.CLASS_WATCHED >>> 8)) | (1 << (abi.CLASS_TRACKED >>> 8));
@@ -29,11 +29,6 @@ export interface EngineEvent {
   readonly database: number;
   readonly slot: number;
   readonly key: Uint8Array;
-  /**
-   * Number of bytes in the reply buffer (see arena.ts) when the event occurred; undefined if a TypeScript
-   * handler raised the event.
-   */
-  readonly replyOffset: number | undefined;
 }
 
 export interface MemoryOptions {
@@ -110,7 +105,7 @@ export class Memory {
     return this.bytes.subarray(ptr >>> 0, (ptr >>> 0) + length);
   }
 
-  /** Formats a double in the notation of `compat-version`. */
+  /** Formats a double as replies show it. */
   doubleText(value: number): string {
     const at = this.wasm.scoreText(value);
     let text = "";
@@ -246,20 +241,10 @@ export class Memory {
   /** The engine's current time, in Unix milliseconds. */
   set nowMs(value: number) {
     this.setF64(abi.STATE_NOW_MS, value);
-    this.commandMs = value;
   }
 
   get nowMs(): number {
     return this.getF64(abi.STATE_NOW_MS);
-  }
-
-  /** The time for keys' TTLs and for streams. Advancing it expires no key. Setting `nowMs` resets it. */
-  set commandMs(value: number) {
-    this.setF64(abi.STATE_COMMAND_MS, value);
-  }
-
-  get commandMs(): number {
-    return this.getF64(abi.STATE_COMMAND_MS);
   }
 
   set database(index: number) {
@@ -378,9 +363,8 @@ export class Memory {
     this.#events.push({
       kind: head & 0xffff,
       database: head >>> 16,
-      slot: this.getU32(header + 12),
+      slot: this.getU32(header + 8),
       key: this.copy({ ptr: key, length: this.getU32(header + 4) }),
-      replyOffset: this.getU32(header + 8),
     });
   }
 }

@@ -15,11 +15,13 @@ import {
   RDB_SELECTDB,
   RDB_VERSION,
 } from "../../assembly/rdb/format.ts";
-import { REDIS_VERSIONS } from "../resp/compatibility.ts";
 import { encodeHeader } from "./header.ts";
 import { formatIndexField, type StoredIndex } from "./indexes/stored-index.ts";
 import { stagingName } from "./staging-databases.ts";
 import { liveDatabase } from "../engine/keyspace/staging.ts";
+
+/** The field `redis-ver`. From 8 on, a replica would take its master for Redis, which omits updates of vector sets. */
+const WRITER_VERSION = "7.0.15";
 
 /**
  * Name of an AUX field that follows SELECTDB 0. The field means that the next entries belong to the staging
@@ -102,7 +104,7 @@ export class RdbWriter {
 
   head(origin: RdbOrigin): void {
     this.#put(encodeHeader(this.version));
-    this.#aux("redis-ver", REDIS_VERSIONS["7.0"]);
+    this.#aux("redis-ver", WRITER_VERSION);
     this.#aux("redis-bits", 64);
     this.#aux("ctime", Math.floor(origin.createdAtMs / 1000));
     this.#aux("used-mem", origin.usedMemory);

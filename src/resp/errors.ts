@@ -131,8 +131,8 @@ export const FIELD_NOT_FLOAT = fixed("ERR hash value is not a float");
 export const INCREMENT_NOT_FINITE = fixed("ERR value is NaN or Infinity");
 
 // SORT.
-export const SORT_BY_IN_CLUSTER = fixed("ERR BY option of SORT denied in Cluster mode.");
-export const SORT_GET_IN_CLUSTER = fixed("ERR GET option of SORT denied in Cluster mode.");
+export const SORT_BY_IN_CLUSTER = fixed("ERR BY option of SORT denied in Cluster mode when keys formed by the pattern may be in different slots.");
+export const SORT_GET_IN_CLUSTER = fixed("ERR GET option of SORT denied in Cluster mode when keys formed by the pattern may be in different slots.");
 export const SORT_NOT_DOUBLE = fixed("ERR One or more scores can't be converted into double");
 
 // The count argument of commands that return random elements.
@@ -210,7 +210,7 @@ export const ID_TOO_SMALL = fixed(
 export const ENTRY_TOO_LONG = fixed("ERR Elements are too large to be stored");
 export const NOT_MILLISECONDS = fixed("ERR timeout is not an integer or out of range");
 export const UNBALANCED_STREAMS = fixed(
-  "ERR Unbalanced XREAD list of streams: for each stream key an ID or '$' must be specified.",
+  "ERR Unbalanced 'xread' list of streams: for each stream key an ID, '+', or '$' must be specified.",
 );
 export const READ_GROUP = fixed(
   "ERR The GROUP option is only supported by XREADGROUP. You called XREAD instead.",
@@ -281,8 +281,6 @@ export const IDMP_CONFLICT = fixed("ERR IID already exists for this producer wit
 export const READ_MAXCOUNT = fixed("ERR MAXCOUNT must be a positive integer");
 export const READ_MAXSIZE = fixed("ERR MAXSIZE must be a positive integer");
 export const READ_MAXCOUNT_BELOW_COUNT = fixed("ERR MAXCOUNT must be greater than or equal to COUNT");
-export const GROUP_GONE = fixed("NOGROUP the consumer group this client was blocked on no longer exists");
-export const STREAM_GONE = fixed("UNBLOCKED the stream key no longer exists");
 export const CLAIM_IDLE = fixed("ERR Invalid min-idle-time argument for XCLAIM");
 export const AUTOCLAIM_IDLE = fixed("ERR Invalid min-idle-time argument for XAUTOCLAIM");
 export const CLAIM_IDLE_OPTION = fixed("ERR Invalid IDLE option argument for XCLAIM");

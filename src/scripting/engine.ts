@@ -113,9 +113,8 @@ export class ScriptEngine {
   /** Always keeps the most recent script, which is about to run. */
   #evictIfNeeded(): void {
     const { parts, scripts } = this;
-    const maxCount = parts.host.compatVersion === "8" ? MAX_EVAL_SCRIPTS : Infinity;
     const maxBytes = parts.limitBytes() * MAX_SOURCE_SHARE;
-    while (scripts.evictableCount > (scripts.evictableBytes > maxBytes ? 1 : maxCount)) {
+    while (scripts.evictableCount > (scripts.evictableBytes > maxBytes ? 1 : MAX_EVAL_SCRIPTS)) {
       const script = scripts.evict();
       this.#recent.delete(script);
       this.#release(script);
@@ -169,7 +168,6 @@ export class ScriptEngine {
     this.scripts.touch(script);
     this.#keyAt = keyAt;
     this.#keyCount = keyCount;
-    if (this.#runtime?.isOutdated) this.#runtime = undefined;
     if (this.#runtime === undefined || script.generation !== this.#generation) {
       try {
         script.reference = this.#compile(script.code);

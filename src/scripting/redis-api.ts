@@ -4,7 +4,7 @@ import { STATE_ARGC } from "../../assembly/abi.ts";
 import { byteText } from "../base/byte-text.ts";
 import type { ReplyArena } from "../engine/arena.ts";
 import type { RequestArena } from "../engine/request-memory.ts";
-import { REDIS_VERSIONS } from "../resp/compatibility.ts";
+import { REDIS_VERSION } from "../resp/redis-version.ts";
 import { LUA_TSTRING, type Pointer } from "./lua/c-api.ts";
 import { POLL_INTERVAL } from "./lua/imports.ts";
 import type { HostFunction, Lua } from "./lua/lua.ts";
@@ -127,7 +127,7 @@ export function pushRedisApi(
       if (count < 2) raise(at, "ERR redis.log() requires two arguments or more.");
       if (api.lua_isnumber(at, 1) === 0) raise(at, "ERR First argument must be a number (log level).");
       const level = Math.trunc(api.lua_tonumber(at, 1));
-      if (!(level >= DEBUG && level <= WARNING)) raise(at, "ERR Invalid debug level.");
+      if (!(level >= DEBUG && level <= WARNING)) raise(at, "ERR Invalid log level.");
       const parts: string[] = [];
       for (let i = 2, left = MAX_LOG_BYTES; i <= count && left > 0; i++) {
         const bytes = lua.readBytes(at, i);
@@ -148,7 +148,7 @@ export function pushRedisApi(
     },
     set_repl: (at) => {
       requireRunning(at, "redis.set_repl");
-      if (api.lua_gettop(at) !== 1) raise(at, "ERR redis.set_repl() requires two arguments.");
+      if (api.lua_gettop(at) !== 1) raise(at, "ERR redis.set_repl() requires one argument.");
       const targets = Math.trunc(api.lua_tonumber(at, 1));
       if ((targets & ~REPLICATE_ALL) !== 0)
         raise(at, "ERR Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.");
@@ -177,8 +177,7 @@ export function pushRedisApi(
     debug: () => 0,
   };
 
-  const version = REDIS_VERSIONS[host.compatVersion];
-  const [major = 0, minor = 0, patch = 0] = version.split(".").map(Number);
+  const [major = 0, minor = 0, patch = 0] = REDIS_VERSION.split(".").map(Number);
   const numbers: Readonly<Record<string, number>> = {
     LOG_DEBUG: DEBUG,
     LOG_VERBOSE: 1,
@@ -203,7 +202,7 @@ export function pushRedisApi(
     api.lua_pushnumber(L, value);
     api.lua_setfield(L, -2, lua.name(name));
   }
-  lua.pushText(L, version);
+  lua.pushText(L, REDIS_VERSION);
   api.lua_setfield(L, -2, lua.name("REDIS_VERSION"));
 }
 

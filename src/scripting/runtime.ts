@@ -1,7 +1,6 @@
 // Connects a Lua sandbox to the server. The runtime installs the `redis` API, runs compiled code for the
 // current request and writes the result as the reply. EVAL and FUNCTION each have their own runtime.
 import type { Args } from "../engine/args.ts";
-import type { CompatVersion } from "../resp/compatibility.ts";
 import { ReplyError } from "../resp/errors.ts";
 import type { Reply } from "../resp/reply.ts";
 import { Values } from "./libraries/values.ts";
@@ -47,7 +46,6 @@ export class ScriptRuntime {
   readonly sandbox: Sandbox;
   readonly #results: Results;
   readonly #values: Values;
-  readonly #compatVersion: CompatVersion;
   /** Addresses of the tables in the globals KEYS and ARGV; 0 before the first script. */
   #keys = 0;
   #argv = 0;
@@ -88,15 +86,9 @@ export class ScriptRuntime {
     const { memory } = parts.requests;
     const { lua } = this.sandbox;
     this.#values = new Values(lua);
-    this.#compatVersion = parts.host.compatVersion;
     this.#results = new Results(lua, memory, parts.reply, limitBytes, (text, isCounted, isTopLevel) =>
       parts.writeReturnedError(text, isCounted, isTopLevel),
     );
-  }
-
-  /** True if `compat-version` has changed, so that the `redis` table reports the wrong version. */
-  get isOutdated(): boolean {
-    return this.#compatVersion !== this.parts.host.compatVersion;
   }
 
   /** True if a flush should discard the interpreter, because WebAssembly memory never shrinks. */

@@ -1,13 +1,11 @@
 // The interface through which a running script calls the server. A command's arguments are passed in the argv
 // table of the engine (the keyspace's WebAssembly module), and its reply is written to the reply arena (the
 // engine's reply buffer). Error messages start with the error code and use one character per byte.
-import type { CompatVersion } from "../resp/compatibility.ts";
 import type { Verdict } from "./sandbox/long-runs.ts";
 
 export type PermissionVerdict = "allowed" | "denied" | "unknownCommand" | "wrongArity";
 
 export interface ScriptHost {
-  readonly compatVersion: CompatVersion;
   /**
    * Executes the command in the engine's argv table on behalf of the script.
    * @returns an error message if the command was rejected. Otherwise undefined, and the reply is in the reply

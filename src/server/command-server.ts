@@ -62,9 +62,6 @@ export function createCommandServer(lower: LowerLayers, { admin }: Introspection
     admin,
     clusterEnabled: config.flag("cluster-enabled"),
     databaseScope,
-    get compatVersion() {
-      return config.compatVersion;
-    },
     get requiresSameSlot() {
       return router.bindsKeys && keys.pinned.slotOf(memory.database) === undefined;
     },

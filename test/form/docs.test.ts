@@ -7,7 +7,6 @@ import { dirname, join } from "node:path";
 import { apiReference } from "../../src/tooling/api-reference.ts";
 import { commandReference } from "../../src/tooling/command-reference.ts";
 import { commandTable } from "../../src/commands/families.ts";
-import { differenceTables } from "../../src/tooling/compatibility-reference.ts";
 import { directiveTables } from "../../src/tooling/directive-reference.ts";
 import { ROOT } from "../support/servers.ts";
 import { sourcesBelow } from "../support/sources.ts";
@@ -42,10 +41,6 @@ test("the API reference has every declaration, member and docstring", () => {
 
 test("docs/developers/commands.md is up to date; `bun run docs` regenerates it", () => {
   expect(generatedPart("docs/developers/commands.md")).toEqual(unpadded(commandReference()));
-});
-
-test("docs/developers/compatibility.md is up to date; `bun run docs` regenerates it", () => {
-  expect(generatedPart("docs/developers/compatibility.md")).toEqual(unpadded(differenceTables()));
 });
 
 test("docs/operators/configuration.md is up to date; `bun run docs` regenerates it", () => {

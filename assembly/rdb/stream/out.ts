@@ -58,11 +58,6 @@ let ms: u64 = 0;
 let seq: u64 = 0;
 
 export abstract class StreamOut {
-  /**
-   * A trim by MINID can leave a listpack without live entries, which Redis 8.8 cannot load. Only a DUMP that
-   * must equal Redis 7.0's keeps it.
-   */
-  static keepsEmptyPacks: bool = false;
   /** Starts writing a stream with its listpack count. Returns false if out of memory. */
   static begin(record: usize): bool {
     stream = record;
@@ -121,8 +116,8 @@ export abstract class StreamOut {
   }
 }
 
+/** A trim by MINID can leave a listpack without live entries. It is omitted, because Redis cannot load it. */
 function countPacks(index: usize): u32 {
-  if (StreamOut.keepsEmptyPacks) return IdTree.count(index);
   let count: u32 = 0;
   for (let cell = endCell(index, true); cell != 0; cell = nextCell(index))
     if (IdCell.weight(cell) != 0) count++;
@@ -132,7 +127,7 @@ function countPacks(index: usize): u32 {
 /** Returns the first index cell to write, starting with the cell at the cursor. Returns 0 at the end. */
 function skipOmitted(index: usize, from: usize): usize {
   let cell = from;
-  while (!StreamOut.keepsEmptyPacks && cell != 0 && IdCell.weight(cell) == 0) cell = nextCell(index);
+  while (cell != 0 && IdCell.weight(cell) == 0) cell = nextCell(index);
   return cell;
 }
 

@@ -1,12 +1,11 @@
 // Chooses the RDB type of a stream. Type 19 lacks NACKed IDs, idempotent producers, and the active times of
-// consumers, which only `compat-version 8` shows.
+// consumers.
 import { nackedTotal } from "../../streamstore/claimorder";
 import { groupTotal } from "../../streamstore/groups";
 import { IdTree } from "../../streamstore/idtree";
 import { Names } from "../../streamstore/names";
 import { idempotentStreamTotal } from "../../streamstore/producers";
 import { Consumer, Group, Stream } from "../../streamstore/stream";
-import { isCompat8 } from "../../wire/compat";
 import {
   RDB_TYPE_STREAM_2,
   RDB_TYPE_STREAM_3,
@@ -26,12 +25,12 @@ import { readerVersion } from "../write";
 export function rdbVersionForStreams(): u32 {
   if (nackedTotal != 0) return RDB_VERSION_NEWEST;
   if (idempotentStreamTotal != 0) return RDB_VERSION_PRODUCERS;
-  return isCompat8() && groupTotal != 0 ? RDB_VERSION_SHARED : RDB_VERSION;
+  return groupTotal != 0 ? RDB_VERSION_SHARED : RDB_VERSION;
 }
 
 /** Returns the oldest type that stores as much of the stream as `readerVersion` allows. */
 export function rdbTypeOfStream(stream: usize): u32 {
-  const keepsActiveTimes = isCompat8() && readerVersion >= <u32>RDB_VERSION_SHARED;
+  const keepsActiveTimes = readerVersion >= <u32>RDB_VERSION_SHARED;
   const groups = Stream.groups(stream);
   let type: u32 = RDB_TYPE_STREAM_2;
   for (let i: u32 = 0; i < Names.count(groups); i++) {

@@ -2,8 +2,7 @@
 import { Redis } from "ioredis";
 import { openServer } from "slotmesh";
 
-const config = { "compat-version": 8 };
-const url = process.env.REDIS_URL ?? (await openServer({ dir: "./data/redis", config })).url;
+const url = process.env.REDIS_URL ?? (await openServer({ dir: "./data/redis" })).url;
 const redis = new Redis(url, { protocol: 2 });
 
 // These keys have different hash slots, so on a cluster the transaction needs a pinned database.

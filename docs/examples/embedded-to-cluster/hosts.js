@@ -20,7 +20,7 @@ export async function withHosts(dir, use) {
   const children = hosts.map(({ name, port, httpPort }) => {
     const args = `host --dir ${name} --availability-zone ${name} --peers ${peers}
       --port ${port} --http-port ${httpPort} ${name === "a" ? `--proxy-port ${proxyPort}` : ""}
-      --compat-version 8 --cluster-pinned-databases yes --nodes 1 --replicas 2 --memory 1gb --warm-up no`;
+      --cluster-pinned-databases yes --nodes 1 --replicas 2 --memory 1gb --warm-up no`;
     const child = spawn(process.execPath, [SLOTMESH, ...args.split(/\s+/)], { cwd: dir });
     for (const stream of [child.stdout, child.stderr]) stream.on("data", (text) => (log += text));
     return child;

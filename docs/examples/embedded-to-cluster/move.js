@@ -22,7 +22,7 @@ async function run(args, variables = {}) {
 
 try {
   // This script shares the directory, so the server outlives the application.
-  const source = await openServer({ dir: join(dir, "data/redis"), config: { "compat-version": 8 } });
+  const source = await openServer({ dir: join(dir, "data/redis") });
   equal(await run([APP, "Ada"]), "visit 1: Ada (1 found)");
   equal(await run([APP, "Grace"]), "visit 2: Ada, Grace (1 found)");
 

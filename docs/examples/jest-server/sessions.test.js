@@ -7,7 +7,7 @@ let server;
 let redis;
 
 beforeAll(async () => {
-  server = await startServer({ config: { "compat-version": 8 } });
+  server = await startServer();
   redis = new Redis(server.url);
 });
 afterEach(async () => {

@@ -10,7 +10,7 @@ const EMAIL = { id: "email", topics: ["account"], text: "Change your email addre
 const CARD = { id: "card", topics: ["account", "billing"], text: "Change your credit card" };
 const INVOICE = { id: "invoice", topics: ["billing"], text: "Download an invoice" };
 
-const server = await startServer({ config: { "compat-version": 8 } });
+const server = await startServer();
 const redis = await createClient({ url: server.url, socket: { connectTimeout: 60_000 } }).connect();
 const articles = createArticles(redis, new WordCountEmbeddings({}));
 beforeEach(() => articles.add([PASSWORD, EMAIL, CARD, INVOICE]));

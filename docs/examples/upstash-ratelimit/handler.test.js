@@ -6,7 +6,7 @@ import { createHandler } from "./handler.js";
 
 const HOUR_MS = 3_600_000;
 
-const server = await startServer({ config: { "compat-version": 8 } });
+const server = await startServer();
 const redis = new Redis(await server.rest()); // { url, token }
 afterEach(server.reset);
 after(server.stop);

@@ -6,8 +6,7 @@ import { startMailer } from "./mailer.ts";
 const HOUR_MS = 3_600_000;
 const WAIT = { timeout: 45_000 };
 
-const config = { "compat-version": 8 };
-const test = createTest({ server: { config }, cluster: { config } });
+const test = createTest();
 
 test("mails are sent before and after a master dies", async ({ cluster }) => {
   // With the ready check, a worker that reconnects during the outage never takes a job again.

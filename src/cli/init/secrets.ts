@@ -37,8 +37,6 @@ export function createSecrets(directory: InitDirectory, usesNames: boolean): voi
       `cluster-bus-secret ${randomHex(SECRET_BYTES)}`,
       "# Each database from 1 up lives whole on one shard. Database 0 is sharded by key.",
       "cluster-pinned-databases yes",
-      "# The nodes report Redis 8. Some client libraries turn features off for a server below 7.4.",
-      "compat-version 8",
       ...(usesNames ? [REDIRECT_TO_NAMES] : []),
       "",
     ].join("\n"),

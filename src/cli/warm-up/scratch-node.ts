@@ -24,7 +24,6 @@ export class ScratchNode {
       loglevel: "nothing",
       "cluster-enabled": "no",
       maxclients: "1", // the default could raise the process's limit on open files
-      "compat-version": real.compatVersion,
     });
     this.node = new Node(configure(flags), false);
     this.node.backlog.window = BACKLOG_BYTES; // so that writes are logged

@@ -2,7 +2,6 @@
 // RESP.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import { slotRanges, type SlotRange } from "../../base/slot-bitmap.ts";
-import type { CompatVersion } from "../../resp/compatibility.ts";
 import { type Field, renderFields } from "../../resp/info-fields.ts";
 import type { BodyType, LinkId, NodeId } from "../bus/message.ts";
 import { countFailureReportsOf } from "../failure.ts";
@@ -164,14 +163,10 @@ export interface ShardsEntry {
   readonly nodes: readonly ShardNode[];
 }
 
-/** Redis 7.0 lists a replaced master as a shard without slots. Redis 8 lists that master in its former shard. */
-export function listShards(
-  state: State,
-  client?: ClientOrigin,
-  version: CompatVersion = "7.0",
-): ShardsEntry[] {
+/** Lists a replaced master in its former shard. */
+export function listShards(state: State, client?: ClientOrigin): ShardsEntry[] {
   const masters = state.nodes.all.filter((node) => isMaster(node) && !isInHandshake(node));
-  const owners = version === "8" ? masters.filter(({ slotCount }) => slotCount > 0) : [];
+  const owners = masters.filter(({ slotCount }) => slotCount > 0);
   const ownerByShardId = new Map(owners.map((owner) => [state.shardIdOf(owner), owner]));
   const shards = new Map(masters.map((master) => [master, [master, ...state.replicasOf(master)]]));
   for (const [master, members] of shards) {

@@ -189,9 +189,9 @@ export function parseSlot(text: string): number | undefined {
 function parseMeet(args: readonly string[]): ClusterRequest | Refusal {
   const [ip = "", portText = "", busText] = args;
   const port = parseInteger(portText);
-  if (port === undefined) return refuse(`Invalid TCP base port specified: ${truncateAtNul(portText)}`);
+  if (port === undefined) return refuse(`Invalid base port specified: ${truncateAtNul(portText)}`);
   const busPort = busText === undefined ? port + BUS_OFFSET : parseInteger(busText);
-  if (busPort === undefined) return refuse(`Invalid TCP bus port specified: ${truncateAtNul(busText)}`);
+  if (busPort === undefined) return refuse(`Invalid bus port specified: ${truncateAtNul(busText)}`);
   if (!isIpAddress(ip) || !isPort(port) || !isPort(busPort)) {
     return refuse(`Invalid node address specified: ${truncateAtNul(ip)}:${truncateAtNul(portText)}`);
   }

@@ -17,9 +17,8 @@ function buildCatalog({ rows }: CommandTable): Catalog {
   const categories = new Map<string, AclCommand[]>(aclCategories.map((name) => [name, []]));
   for (const row of rows) {
     const ids = [row.id, ...row.subcommands.map(({ id }) => id)];
-    const { since, flags, equivalents = [] } = row.command;
-    const isInRedis7 = Number.parseFloat(since) <= 7 && !flags.includes("module");
-    const command = { id: row.id, name: row.fullName, ids, isInRedis7, equivalents };
+    const { equivalents = [] } = row.command;
+    const command = { id: row.id, name: row.fullName, ids, equivalents };
     commands.set(command.name, command);
     for (const category of categorySetOf(row)) categories.get(category)!.push(command);
   }

@@ -6,25 +6,21 @@ import { ReplyError } from "../../resp/errors.ts";
 import type { Denial } from "../permissions.ts";
 import type { Row } from "../table.ts";
 
-/** Valkey's wording under each `compat-version`, because Redis has no rules for databases. */
+/** Valkey's wording, because Redis has no rules for databases. */
 const DATABASE_DENIED = "No permissions to access database";
 
-/** The wording of Redis 8, for clients and scripts. */
-export function denialText({ reason, wrapped }: Denial, { fullName }: Row, userName: string): string {
+function denialText({ reason, wrapped }: Denial, { fullName }: Row, userName: string): string {
   if (reason === "database") return DATABASE_DENIED;
   return reason === "command"
     ? `User ${userName} has no permissions to run the '${wrapped ?? fullName}' command`
     : `No permissions to access a ${reason}`;
 }
 
-export function requestDenied({ reason, wrapped }: Denial, { fullName }: Row): ReplyError {
-  if (reason === "database") return new ReplyError(`NOPERM ${DATABASE_DENIED}`);
-  const action =
-    reason === "command"
-      ? `run the '${wrapped ?? fullName}' command`
-      : `access one of the ${reason}s used as arguments`;
-  return new ReplyError(`NOPERM this user has no permissions to ${action}`);
-}
+export const requestDenied = (denial: Denial, row: Row, userName: string): ReplyError =>
+  new ReplyError(`NOPERM ${denialText(denial, row, userName)}`);
+
+export const scriptCallDenied = (denial: Denial, row: Row, userName: string): ReplyError =>
+  new ReplyError(`ERR ACL failure in script: ${denialText(denial, row, userName)}`);
 
 const IN_EXEC = {
   database: "no permission",
@@ -38,17 +34,6 @@ export function queuedRequestDenied({ reason }: Denial): ReplyError {
     "NOPERM ACLs rules changed between the moment the transaction was accumulated and the EXEC call. " +
       `This command is no longer allowed for the following reason: ${IN_EXEC[reason]}`,
   );
-}
-
-const IN_SCRIPT = {
-  command: "run this command or subcommand",
-  key: "access at least one of the keys mentioned in the command arguments",
-  channel: "publish to the channel mentioned in the command",
-} as const;
-
-export function scriptCallDenied({ reason }: Denial): string {
-  if (reason === "database") return `ERR ACL failure in script: ${DATABASE_DENIED}`;
-  return `ERR The user executing the script can't ${IN_SCRIPT[reason]}`;
 }
 
 export const sortPatternDenied = (option: "BY" | "GET"): ReplyError =>

@@ -39,14 +39,14 @@ function setUserError({ kind, rule, message }: RuleError): string {
 }
 
 export function deleteUsers(ctx: Context, args: Args, reply: Reply): void {
-  if (ctx.server.compatVersion === "8") redactArguments(ctx, args);
+  redactArguments(ctx, args);
   const names = textsFrom(args, 2);
   if (names.includes(DEFAULT_USER)) throw new ReplyError("ERR The 'default' user cannot be removed");
   reply.integer(ctx.server.acl.users.delete(names));
 }
 
 export function getUser(ctx: Context, args: Args, reply: Reply): void {
-  if (ctx.server.compatVersion === "8") redactArguments(ctx, args);
+  redactArguments(ctx, args);
   const user = ctx.server.acl.users.get(args.latin1(2));
   if (user === undefined) return reply.null();
   const { flags, passwordHashes, selectors, hasDatabaseRules } = user.rules;
@@ -146,13 +146,12 @@ export function log(ctx: Context, args: Args, reply: Reply): void {
   const entries = denials.newest(hasArgument(args) ? Number(integerAt(args, 2)) : DEFAULT_LOG_COUNT);
   reply.array(entries.length);
   for (const entry of entries) {
-    const added = {
+    const integers = {
       "entry-id": entry.id,
       "timestamp-created": entry.createdAtMs,
       "timestamp-last-updated": entry.atMs,
     };
-    const integers = ctx.server.compatVersion === "8" ? Object.entries(added) : [];
-    reply.map(7 + integers.length);
+    reply.map(10);
     reply.bulk("count");
     reply.integer(entry.count);
     for (const name of ["reason", "context", "object", "username"] as const)
@@ -160,7 +159,7 @@ export function log(ctx: Context, args: Args, reply: Reply): void {
     reply.bulk("age-seconds");
     reply.double(String((ctx.steadyMs - entry.steadyAtMs) / 1000));
     writeField("client-info", entry.clientInfo, reply);
-    for (const [name, value] of integers) {
+    for (const [name, value] of Object.entries(integers)) {
       reply.bulk(name);
       reply.integer(value);
     }
@@ -184,8 +183,7 @@ export function dryRun(ctx: Context, args: Args, reply: Reply): void {
     );
   const verb = denial.reason === "command" ? "run" : "access";
   const name = deniedName(denial, table.rows[id]!, request);
-  const subject = ctx.server.compatVersion === "8" ? `User ${user.name}` : "This user";
-  reply.bulkLatin1(`${subject} has no permissions to ${verb} the '${name}' ${denial.reason}`);
+  reply.bulkLatin1(`User ${user.name} has no permissions to ${verb} the '${name}' ${denial.reason}`);
 }
 
 export function help(_ctx: Context, _args: Args, reply: Reply): void {

@@ -10,7 +10,6 @@ import type { Reply } from "../../resp/reply.ts";
 import { textsFrom } from "../arguments.ts";
 import { clusterOf } from "./info.ts";
 import type { ClusterApi, Context } from "../context.ts";
-import { type CompatVersion, errorText } from "../../resp/compatibility.ts";
 
 /** Matches a host name. It must contain a letter: anything else is treated as an IP address. */
 const HOST_NAME = /^(?=.*[a-z])[a-z0-9._-]{1,255}$/i;
@@ -23,20 +22,19 @@ const VECTOR_UPDATES_LOST = new ReplyError(
 
 /** Handles any CLUSTER subcommand that changes cluster state. */
 export function changeCluster(ctx: Context, args: Args, reply: Reply): void {
-  execute(clusterOf(ctx), args.latin1(1), textsFrom(args, 2), reply, ctx.server.compatVersion);
+  execute(clusterOf(ctx), args.latin1(1), textsFrom(args, 2), reply);
 }
 
 /**
- * CLUSTER MEET. Unlike Redis 7.0, it also accepts a host name. An argument that is neither an IP address nor
+ * CLUSTER MEET. Unlike Redis, it also accepts a host name. An argument that is neither an IP address nor
  * a resolvable name gets Redis's error.
  */
 export function meet(ctx: Context, args: Args, reply: Reply): void {
   const cluster = clusterOf(ctx);
   const [host = "", ...ports] = textsFrom(args, 2);
   if (!HOST_NAME.test(host) || ctx.client.cannotBlock) return changeCluster(ctx, args, reply);
-  const version = ctx.server.compatVersion;
   ctx.server.admin.resolveHost(ctx.client, host, (later, ip = host) =>
-    execute(cluster, "meet", [ip, ...ports], later, version),
+    execute(cluster, "meet", [ip, ...ports], later),
   );
 }
 
@@ -86,12 +84,11 @@ function execute(
   subcommand: string,
   words: readonly string[],
   reply: Reply,
-  version: CompatVersion,
 ): void {
   const request = parseRequest(subcommand, words);
   if (request === undefined) throw new Error(`CLUSTER ${subcommand} has no request parser`);
   const answer = isRefusal(request) ? request : cluster.ask(request);
-  if ("error" in answer) throw new ReplyError(errorText(answer.error, version));
+  if ("error" in answer) throw new ReplyError(answer.error);
   reply.simple(answer.status);
 }
 

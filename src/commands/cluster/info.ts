@@ -42,12 +42,9 @@ const ACTIVE_TRIM_FIELDS = [
   "stats_active_trim_cancelled",
 ].map((name): Field => [`cluster_slot_migration_${name}`, 0]);
 
-/** Redis 7.0 has none of these fields. Its replies gain one during a migration, for monitors to notice it. */
 function migrationFields({ server }: Context): readonly Field[] {
   const active = server.slotMigrations.jobs.filter(({ endedAtMs }) => endedAtMs === undefined);
-  const tasks: Field = ["cluster_slot_migration_active_tasks", active.length];
-  if (server.compatVersion === "8") return [tasks, ...ACTIVE_TRIM_FIELDS];
-  return active.length > 0 ? [tasks] : [];
+  return [["cluster_slot_migration_active_tasks", active.length], ...ACTIVE_TRIM_FIELDS];
 }
 
 export function nodes(ctx: Context, _args: Args, reply: Reply): void {
@@ -150,7 +147,7 @@ function writeEndpoint({ host, port, id, metadata }: SlotsNode, reply: Reply): v
 
 export function shards(ctx: Context, _args: Args, reply: Reply): void {
   const { state } = clusterOf(ctx);
-  const found = listShards(state, ctx.client, ctx.server.compatVersion);
+  const found = listShards(state, ctx.client);
   const ownHost = state.solo ? localHostOf(ctx) : "";
   reply.array(found.length);
   for (const shard of found) {

@@ -42,13 +42,13 @@ export function info(ctx: Context, args: Args, reply: Reply): void {
 
 export function docs(ctx: Context, args: Args, reply: Reply): void {
   const table = ctx.server.table;
-  if (args.count === 2) return writeDocsByName(table.commands, reply, ctx.server.compatVersion);
+  if (args.count === 2) return writeDocsByName(table.commands, reply);
   const rows: Row[] = [];
   for (let i = 2; i < args.count; i++) {
     const row = table.named(args.text(i));
     if (row !== undefined) rows.push(row);
   }
-  writeDocsByName(rows, reply, ctx.server.compatVersion);
+  writeDocsByName(rows, reply);
 }
 
 export function list(ctx: Context, args: Args, reply: Reply): void {

@@ -1,5 +1,4 @@
 // Encodes a command table entry as a COMMAND INFO or COMMAND DOCS reply.
-import type { CompatVersion } from "../../resp/compatibility.ts";
 import type { Reply } from "../../resp/reply.ts";
 import { categoriesOf } from "../categories.ts";
 import { printedFlags } from "../flags.ts";
@@ -91,7 +90,7 @@ function writeSearch(type: string, spec: Readonly<Record<string, string | number
 }
 
 /** Writes the COMMAND DOCS map of a command, including its subcommands. */
-function writeDocs(row: Row, reply: Reply, version: CompatVersion): void {
+function writeDocs(row: Row, reply: Reply): void {
   const { command, group, subcommands } = row;
   const { complexity, history, deprecated, system, syntax } = command;
   const hasDocFlags = deprecated !== undefined || system === true;
@@ -125,20 +124,20 @@ function writeDocs(row: Row, reply: Reply, version: CompatVersion): void {
   if (history !== undefined) writeHistory(history, reply);
   if (syntax !== undefined) {
     reply.bulk("arguments");
-    writeArguments(parseSyntax(syntax, shownKeysOf(row).length), reply, version);
+    writeArguments(parseSyntax(syntax, shownKeysOf(row).length), reply);
   }
   if (subcommands.length > 0) {
     reply.bulk("subcommands");
-    writeDocsByName(subcommands, reply, version);
+    writeDocsByName(subcommands, reply);
   }
 }
 
 /** Writes a map from each command's full name to its documentation. */
-export function writeDocsByName(rows: readonly Row[], reply: Reply, version: CompatVersion): void {
+export function writeDocsByName(rows: readonly Row[], reply: Reply): void {
   reply.map(rows.length);
   for (const row of rows) {
     reply.bulk(row.fullName);
-    writeDocs(row, reply, version);
+    writeDocs(row, reply);
   }
 }
 
@@ -152,18 +151,18 @@ function writeHistory(history: readonly (readonly [since: string, change: string
   }
 }
 
-function writeArguments(parts: readonly Argument[], reply: Reply, version: CompatVersion): void {
+function writeArguments(parts: readonly Argument[], reply: Reply): void {
   reply.array(parts.length);
-  for (const argument of parts) writeArgument(argument, reply, version);
+  for (const argument of parts) writeArgument(argument, reply);
 }
 
-function writeArgument(argument: Argument, reply: Reply, version: CompatVersion): void {
+function writeArgument(argument: Argument, reply: Reply): void {
   const { name, type, keySpec, token, since, deprecatedSince, parts } = argument;
   const flags: string[] = [];
   if (argument.optional) flags.push("optional");
   if (argument.multiple) flags.push("multiple");
   if (argument.multipleToken) flags.push("multiple_token");
-  const displayText = version === "8" && parts.length === 0 ? name : undefined;
+  const displayText = parts.length === 0 ? name : undefined;
   const optionalFields = [displayText, keySpec, token, since, deprecatedSince, flags[0], parts[0]];
   reply.map(2 + optionalFields.filter((field) => field !== undefined).length);
   writeText("name", name, reply);
@@ -179,7 +178,7 @@ function writeArgument(argument: Argument, reply: Reply, version: CompatVersion)
   }
   if (parts.length > 0) {
     reply.bulk("arguments");
-    writeArguments(parts, reply, version);
+    writeArguments(parts, reply);
   }
 }
 

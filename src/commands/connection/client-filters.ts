@@ -4,7 +4,6 @@ import { DATABASE_COUNT } from "../../../assembly/abi.ts";
 import type { User, Users } from "../../acl/users.ts";
 import { lowerAscii } from "../../base/ascii.ts";
 import type { Args } from "../../engine/args.ts";
-import type { CompatVersion } from "../../resp/compatibility.ts";
 import {
   BAD_CLIENT_ID,
   CLIENT_ID_NOT_POSITIVE,
@@ -39,7 +38,6 @@ export interface FilterableClients<Client extends FilterableClient> {
   readonly caller: Client;
   readonly users: Users;
   readonly nowMs: number;
-  readonly compatVersion: CompatVersion;
   flagsOf(client: Client): string;
   databaseOf(client: Client): number;
 }
@@ -182,11 +180,11 @@ function hasId(ids: readonly number[]): Filter {
   return ({ id }) => wanted.has(id);
 }
 
-function isOlderThan(seconds: bigint | undefined, { nowMs, compatVersion }: Clients): Filter {
+function isOlderThan(seconds: bigint | undefined, { nowMs }: Clients): Filter {
   if (seconds !== undefined && seconds > 0)
     return ({ createdAtMs }) => (nowMs - createdAtMs) / 1000 >= seconds;
   const reason = seconds === undefined ? "is not an integer or out of range" : "should be greater than 0";
-  throw compatVersion === "8" ? new ReplyError(`ERR maxage ${reason}`) : SYNTAX;
+  throw new ReplyError(`ERR maxage ${reason}`);
 }
 
 function isIdleFor(seconds: bigint | undefined, { nowMs }: Clients): Filter {

@@ -1,10 +1,8 @@
 // Formats a client's line of CLIENT LIST, CLIENT INFO and ACL LOG.
 import { fromUnicode } from "../../base/byte-text.ts";
-import type { CompatVersion } from "../../resp/compatibility.ts";
 import type { Client } from "../context.ts";
 import type { CommandTable } from "../table.ts";
 
-type Field = readonly [name: string, value: string | number];
 
 /** The name and version that a client library reports with CLIENT SETINFO (Redis 7.2). */
 export interface WithLibrary {
@@ -12,46 +10,30 @@ export interface WithLibrary {
   libraryVersion: string;
 }
 
-/** Redis 7.0 lacks these fields, so under that version they appear only once the client has set one of them. */
-export function libraryFields(
-  { libraryName, libraryVersion }: WithLibrary,
-  version: CompatVersion = "7.0",
-): readonly Field[] {
-  if (version === "7.0" && libraryName === "" && libraryVersion === "") return [];
-  return [
-    ["lib-name", libraryName],
-    ["lib-ver", libraryVersion],
-  ];
-}
-
 /** Formats one line of CLIENT LIST as a byte string. */
 export function describeClient(
   client: Client,
   table: CommandTable,
   nowMs: number,
-  version: CompatVersion,
 ): string {
   const row = client.lastCommand < 0 ? undefined : table.rows[client.lastCommand];
   const { buffers, traffic } = client;
   const { subscriptions } = client;
-  const isRedis8 = version === "8";
   const ageSeconds = Math.floor((nowMs - client.createdAtMs) / 1000);
   const idleSeconds = Math.max(0, Math.floor((nowMs - client.lastActiveAtMs) / 1000));
   let line = `id=${client.id} addr=${fromUnicode(client.address)} laddr=${fromUnicode(client.localAddress)}`;
   line += ` fd=${client.descriptor} name=${client.name} age=${ageSeconds} idle=${idleSeconds}`;
   line += ` flags=${flagsOf(client)} db=${client.database} sub=${subscriptions?.channel.size ?? 0}`;
   line += ` psub=${subscriptions?.pattern.size ?? 0} ssub=${subscriptions?.shard.size ?? 0}`;
-  line += ` multi=${client.queuedCount}`;
-  if (isRedis8) line += ` watch=${client.watchedCount}`;
+  line += ` multi=${client.queuedCount} watch=${client.watchedCount}`;
   line += ` qbuf=${buffers.inputBytes} qbuf-free=${buffers.inputFreeBytes} argv-mem=${buffers.argumentBytes}`;
   line += ` multi-mem=${client.queuedBytes} rbs=${buffers.replyCapacityBytes} rbp=${buffers.replyPeakBytes}`;
   line += ` obl=${buffers.replyBytes} oll=${buffers.queuedBlocks} omem=${buffers.queuedBytes}`;
-  if (isRedis8) line += ` omem-shared=0 omem-unshared=${buffers.queuedBytes}`;
+  line += ` omem-shared=0 omem-unshared=${buffers.queuedBytes}`;
   line += ` tot-mem=${client.memoryBytes} events=${client.isReading ? "r" : ""}${buffers.queuedBytes > 0 ? "w" : ""}`;
   line += ` cmd=${row?.fullName ?? "NULL"} user=${client.user.name}`;
   line += ` redir=${client.tracking?.redirect ?? -1} resp=${client.protocol}`;
-  for (const [name, value] of libraryFields(client, version)) line += ` ${name}=${value}`;
-  if (!isRedis8) return line;
+  line += ` lib-name=${client.libraryName} lib-ver=${client.libraryVersion}`;
   line += ` io-thread=0 tot-net-in=${traffic.inputBytes} tot-net-out=${traffic.outputBytes}`;
   line += ` tot-cmds=${traffic.commands} read-events=${traffic.reads}`;
   return `${line} avg-pipeline-len-sum=${traffic.requests} avg-pipeline-len-cnt=${traffic.batches}`;

@@ -87,7 +87,7 @@ export function info(ctx: Context, _args: Args, reply: Reply): void {
 }
 
 const describe = (ctx: Context, client: Client): string =>
-  `${describeClient(client, ctx.server.table, ctx.steadyMs, ctx.server.compatVersion)}\n`;
+  `${describeClient(client, ctx.server.table, ctx.steadyMs)}\n`;
 
 function clientsOf({ server, client: caller, steadyMs }: Context): FilterableClients<Client> {
   return {
@@ -95,7 +95,6 @@ function clientsOf({ server, client: caller, steadyMs }: Context): FilterableCli
     caller,
     nowMs: steadyMs,
     users: server.acl.users,
-    compatVersion: server.compatVersion,
     flagsOf,
     databaseOf: ({ database }) => database,
   };

@@ -11,14 +11,14 @@ import {
   SYNTAX,
   wrongArgumentCount,
 } from "../../resp/errors.ts";
-import { REDIS_VERSIONS } from "../../resp/compatibility.ts";
+import { REDIS_VERSION } from "../../resp/redis-version.ts";
 import type { Reply } from "../../resp/reply.ts";
 import { SHARDING_FIELD, shardingIn } from "../../resp/sharded-connection.ts";
 import { isToolName } from "../../resp/tool-name.ts";
 import { intAt, redactAfter } from "../arguments.ts";
 import { parseClientName } from "./clients.ts";
 import type { Context } from "../context.ts";
-import { BUILT_IN_MODULES, modulesInHello, writeModules } from "../server/built-in-modules.ts";
+import { BUILT_IN_MODULES, writeModules } from "../server/built-in-modules.ts";
 
 const RESET_OF_REPLICA = new ReplyError("ERR can only reset normal client connections");
 
@@ -59,8 +59,7 @@ export function hello(ctx: Context, args: Args, reply: Reply): void {
   const version = args.count > 1 ? args.integer(1) : BigInt(client.protocol);
   if (version === undefined) throw PROTOCOL_NOT_INTEGER;
   if (version !== 2n && version !== 3n) throw NO_SUCH_PROTOCOL;
-  // Redis 7.0 applies each option as it is read. Redis 8 first validates all, and uses the last of each kind.
-  const isAtomic = ctx.server.compatVersion === "8";
+  // All options are validated before any applies. The last of each kind counts.
   let { name } = client;
   let logIn: (() => void) | undefined;
   for (let i = 2; i < args.count; i++) {
@@ -68,17 +67,15 @@ export function hello(ctx: Context, args: Args, reply: Reply): void {
     if (more >= 2 && args.is(i, "AUTH")) {
       const at = i;
       logIn = () => ctx.server.acl.authenticate(client, args.latin1(at + 1), args.view(at + 2));
-      if (!isAtomic) logIn();
       i += 2;
     } else if (more >= 1 && args.is(i, "SETNAME")) {
       name = parseClientName(args.latin1(i + 1));
-      if (!isAtomic) client.name = name;
       i += 1;
     } else {
       throw new ReplyError(`ERR Syntax error in HELLO option '${args.latin1(i)}'`);
     }
   }
-  if (isAtomic) logIn?.();
+  logIn?.();
   if (!client.authenticated) throw HELLO_NO_AUTH;
   client.name = name;
   if (isToolName(name)) client.toolName = name;
@@ -95,7 +92,7 @@ function writeHello({ client, server }: Context, reply: Reply): void {
   reply.bulk("server");
   reply.bulk("redis");
   reply.bulk("version");
-  reply.bulk(REDIS_VERSIONS[server.compatVersion]);
+  reply.bulk(REDIS_VERSION);
   reply.bulk("proto");
   reply.integer(client.protocol);
   reply.bulk("id");
@@ -107,7 +104,7 @@ function writeHello({ client, server }: Context, reply: Reply): void {
     reply.bulk(server.admin.isReplica ? "replica" : "master");
   }
   reply.bulk("modules");
-  writeModules(mode === "sentinel" ? [] : modulesInHello(server.compatVersion, BUILT_IN_MODULES), reply);
+  writeModules(mode === "sentinel" ? [] : BUILT_IN_MODULES, reply);
   if (client.sharding !== undefined) {
     reply.bulk(SHARDING_FIELD);
     reply.bulk(client.sharding);

@@ -59,7 +59,7 @@ export function renamenx(ctx: Context, args: Args, reply: Reply): void {
 
 function isDatabase({ keys, server }: Context, index: number): boolean {
   const { count, hasAll } = server.databaseScope;
-  return index >= 0 && index < (!hasAll && server.compatVersion === "8" ? keys.pinned.highest + 1 : count);
+  return index >= 0 && index < (hasAll ? count : keys.pinned.highest + 1);
 }
 
 function databaseAt(ctx: Context, args: Args, index: number): number {

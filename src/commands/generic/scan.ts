@@ -1,7 +1,6 @@
 // KEYS, SCAN and RANDOMKEY: commands that enumerate the keyspace.
 import { TYPE_NONE } from "../../../assembly/abi.ts";
 import type { Args } from "../../engine/args.ts";
-import type { CompatVersion } from "../../resp/compatibility.ts";
 import { INVALID_CURSOR, NOVALUES_OUTSIDE_HSCAN, SYNTAX } from "../../resp/errors.ts";
 import type { Reply, Slice } from "../../resp/reply.ts";
 import { roundedIntegerAt } from "../arguments.ts";
@@ -18,18 +17,16 @@ export function keys(ctx: Context, args: Args): void {
 
 const MAX_CURSOR = 2n ** 64n - 1n;
 /** Matches what C's `strtoul` parses completely, up to a NUL byte. A negative number wraps around. */
-const CURSOR = /^(?:([+-])?(\d+))?(?:\0|$)/;
-/** Redis 8 needs a digit, and skips leading white space. */
-const CURSOR_8 = /^[ \t-\r]*([+-])?(\d+)(?:\0|$)/;
+const CURSOR = /^[ \t-\r]*([+-])?(\d+)(?:\0|$)/;
 
 /** Parses a SCAN cursor. Throws a ReplyError if it is invalid. */
-export function cursorAt(args: Args, index: number, version: CompatVersion): bigint {
-  const match = (version === "8" ? CURSOR_8 : CURSOR).exec(args.latin1(index));
+export function cursorAt(args: Args, index: number): bigint {
+  const match = CURSOR.exec(args.latin1(index));
   if (match === null) throw INVALID_CURSOR;
   const value = BigInt(match[2] ?? "0");
   if (value > MAX_CURSOR) throw INVALID_CURSOR;
-  // Redis 8 rejects a negative number only if it is a canonical 64-bit integer.
-  if (version === "8" && /^-[1-9]/.test(match[0]) && value <= 2n ** 63n) throw INVALID_CURSOR;
+  // Redis rejects a negative number only if it is a canonical 64-bit integer.
+  if (/^-[1-9]/.test(match[0]) && value <= 2n ** 63n) throw INVALID_CURSOR;
   return match[1] === "-" ? BigInt.asUintN(64, -value) : value;
 }
 
@@ -42,9 +39,9 @@ export interface ScanOptions {
 }
 
 /** Parses the options that follow the SCAN cursor. Throws a ReplyError if they are invalid. */
-export function readOptions(args: Args, version: CompatVersion): ScanOptions {
+export function readOptions(args: Args): ScanOptions {
   return readScanOptions(args, (index) => {
-    throw version === "8" && args.is(index, "NOVALUES") ? NOVALUES_OUTSIDE_HSCAN : SYNTAX;
+    throw args.is(index, "NOVALUES") ? NOVALUES_OUTSIDE_HSCAN : SYNTAX;
   });
 }
 
@@ -72,10 +69,10 @@ const TAG_RANGE = 0x1_0000n;
 const untag = (cursor: bigint, tag: bigint): bigint =>
   cursor % TAG_RANGE === tag ? cursor / TAG_RANGE : BigInt(slotAt(cursor / TAG_RANGE));
 
-function engineCursorOf(args: Args, version: CompatVersion, tag: bigint | undefined): number {
+function engineCursorOf(args: Args, tag: bigint | undefined): number {
   const plain = args.number(1);
   if (tag === undefined && plain !== undefined && plain >= 0) return plain;
-  const cursor = cursorAt(args, 1, version);
+  const cursor = cursorAt(args, 1);
   return Number(BigInt.asUintN(53, tag === undefined ? cursor : untag(cursor, tag)));
 }
 
@@ -85,10 +82,9 @@ function engineCursorOf(args: Args, version: CompatVersion, tag: bigint | undefi
  */
 export function scan(ctx: Context, args: Args, reply: Reply): void {
   const { databases, inspection } = ctx.keys;
-  const { compatVersion } = ctx.server;
   const tag = ctx.client.boundDatabase === 0 ? undefined : ctx.server.bindings.scanTag;
-  const cursor = engineCursorOf(args, compatVersion, tag);
-  const { patternAt, count, type } = readOptions(args, compatVersion);
+  const cursor = engineCursorOf(args, tag);
+  const { patternAt, count, type } = readOptions(args);
   const wanted = type === undefined ? undefined : (inspection.typeNamed(type) ?? TYPE_NONE);
   const next = databases.listKeys(cursor, count, true);
   reply.array(2);

@@ -78,7 +78,7 @@ function holdWrites({ client, server }: Context, leaseMs: number, reply: Reply):
   const row = server.table.named("psync");
   if (row?.fullName !== "psync") throw HOLD_NEEDS_PSYNC;
   if (!client.user.rules.selectors.some((selector) => allowsRow(selector, row)))
-    throw requestDenied({ reason: "command", index: 0 }, row);
+    throw requestDenied({ reason: "command", index: 0 }, row, client.user.name);
   if (client.cannotBlock || client.kind !== "normal") throw HOLD_NOT_ALLOWED;
   if (leaseMs > 0) return reply.bulk(server.replication.writeHold.begin(client, leaseMs));
   server.replication.writeHold.release(client);

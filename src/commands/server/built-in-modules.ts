@@ -1,6 +1,5 @@
 // The Redis modules whose commands are built into slotmesh. Clients look for these names in MODULE LIST, HELLO and
 // INFO to detect the commands.
-import type { CompatVersion } from "../../resp/compatibility.ts";
 import type { Field } from "../../resp/info-fields.ts";
 import type { Reply } from "../../resp/reply.ts";
 import type { Group } from "../row.ts";
@@ -23,12 +22,6 @@ export const BUILT_IN_MODULES: readonly BuiltInModule[] = [
 
 export const moduleOf = (group: Group): BuiltInModule | undefined =>
   BUILT_IN_MODULES.find((module) => module.groups.includes(group));
-
-/** Every connection may send HELLO, and a minimal client may depend on the exact reply of Redis 7.0. */
-export const modulesInHello = (
-  version: CompatVersion,
-  modules: readonly BuiltInModule[],
-): readonly BuiltInModule[] => (version === "8" ? modules : []);
 
 /** Writes the reply of MODULE LIST. Like Redis's own built-in module, these have an empty path. */
 export function writeModules(modules: readonly BuiltInModule[], reply: Reply): void {

@@ -16,7 +16,6 @@ import {
 import type { Reply, Slice } from "../../resp/reply.ts";
 import { intAt } from "../arguments.ts";
 import type { Context } from "../context.ts";
-import { referencesOf } from "../generic/object.ts";
 
 /** DEBUG OBJECT. It also describes an expired key that has not been deleted yet. */
 export function object(ctx: Context, args: Args, reply: Reply): void {
@@ -33,7 +32,7 @@ function describe(ctx: Context, args: Args, reply: Reply): void {
   const length = (ctx.rdb.dump(key, LOOKUP_NO_TOUCH)?.length ?? 11) - 11;
   const nodes = encoding === "quicklist" ? describeNodes(ctx, key) : "";
   reply.simple(
-    `Value at:0x${key.ptr.toString(16).padStart(12, "0")} refcount:${referencesOf(ctx, key, encoding)} encoding:${encoding} ` +
+    `Value at:0x${key.ptr.toString(16).padStart(12, "0")} refcount:1 encoding:${encoding} ` +
       `serializedlength:${length} lru:${clock} lru_seconds_idle:${idle}${nodes}`,
   );
 }

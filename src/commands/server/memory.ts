@@ -32,9 +32,7 @@ export function stats(ctx: Context, _args: Args, reply: Reply): void {
   const memory = ctx.server.admin.memoryStats();
   const databases = databasesInUse(ctx);
   const keys = databases.reduce((sum, { size }) => sum + size, 0);
-  const isCompat8 = ctx.server.compatVersion === "8";
-  const isShown = ([name]: StatField): boolean => isCompat8 || !REDIS_8_FIELDS.has(name);
-  const [first, last] = [buffersIn(memory).filter(isShown), totalsOf(memory, keys).filter(isShown)];
+  const [first, last] = [buffersIn(memory), totalsOf(memory, keys)];
   reply.map(first.length + databases.length + last.length);
   for (const field of first) writeField(reply, field);
   for (const { index } of databases) {
@@ -55,18 +53,6 @@ export function stats(ctx: Context, _args: Args, reply: Reply): void {
 
 /** One field of MEMORY STATS. The value is an integer, unless `kind` marks it as a ratio or percentage. */
 type StatField = readonly [name: string, value: number, kind?: "ratio"];
-
-/** The fields that only `compat-version 8` has. */
-const REDIS_8_FIELDS: ReadonlySet<string> = new Set([
-  "replica.fullsync.buffer",
-  "clients.normal.shared",
-  "clients.normal.unshared",
-  "script.VMs",
-  "overhead.db.hashtable.lut",
-  "overhead.db.hashtable.rehashing",
-  "db.dict.rehashing.count",
-  "allocator.muzzy",
-]);
 
 function writeField(reply: Reply, [name, value, kind]: StatField): void {
   reply.bulk(name);

@@ -31,7 +31,7 @@ export function flushdb(ctx: Context, args: Args, reply: Reply): void {
 
 export function time({ client, server }: Context, _args: Args, reply: Reply): void {
   const nowUs = server.admin.microseconds();
-  const us = client.isInScript && server.compatVersion === "8" ? (client.scriptTimeUs ??= nowUs) : nowUs;
+  const us = client.isInScript ? (client.scriptTimeUs ??= nowUs) : nowUs;
   reply.array(2);
   reply.bulk(String(Math.floor(us / 1e6)));
   reply.bulk(String(Math.floor(us % 1e6)));

@@ -134,9 +134,9 @@ const MIN_NORMAL = 2 ** -1022;
 const isSubnormal = (value: number): boolean => value !== 0 && Math.abs(value) < MIN_NORMAL;
 
 function weightParser(ctx: Context, isStored: boolean): (text: string) => number | undefined {
-  // A replayed write has already succeeded once, possibly under the other `compat-version`.
+  // A replayed write has already succeeded once, possibly on Redis 7.0.
   if (isStored && ctx.server.keepsExpired) return (text) => parseWeight(text) ?? parseScore(text);
-  return ctx.server.compatVersion === "8" ? parseScore : parseWeight;
+  return parseScore;
 }
 
 /**

@@ -13,7 +13,7 @@ import { hasFixedSlot, lookUp, readPattern } from "./pattern.ts";
 import { byBytes, readSort, type SortRequest } from "./request.ts";
 
 export function sort(ctx: Context, args: Args, reply: Reply, canStore: boolean): void {
-  // A replayed write has already succeeded once, possibly under the other `compat-version`.
+  // A replayed write has already succeeded once, possibly on a server with other rules.
   const isReplayed = canStore && ctx.server.keepsExpired;
   // False if some replica could not repeat the sort.
   let isPortable = true;
@@ -48,9 +48,8 @@ export function sort(ctx: Context, args: Args, reply: Reply, canStore: boolean):
   });
 }
 
-/** Redis 7.0 allows no pattern in a cluster. Redis 8 allows those that stay in the slot of the sorted key. */
+/** A cluster allows only the patterns that stay in the slot of the sorted key. */
 function isAllowedInCluster(ctx: Context, args: Args, index: number): boolean {
-  if (ctx.server.compatVersion === "7.0") return false;
   if (readPattern(args, index) === "element") return true;
   const pattern = args.bytes(index);
   return hasFixedSlot(pattern) && ctx.keys.slotOf(pattern) === ctx.keys.slotOf(args.at(1));

@@ -35,7 +35,7 @@ export function set(ctx: Context, args: Args, reply: Reply): void {
     if (!get) reply.null();
     return;
   }
-  if (expireAtMs !== 0 && hasPassed(ctx, expireAtMs) && ctx.server.compatVersion === "8") deleteKey(ctx, key);
+  if (expireAtMs !== 0 && hasPassed(ctx, expireAtMs)) deleteKey(ctx, key);
   else store(ctx, args, options);
   if (!get) reply.ok();
 }

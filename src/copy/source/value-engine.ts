@@ -99,9 +99,6 @@ export class ValueEngine {
     }
     value.store(SCRATCH_DATABASE);
     const { database } = memory;
-    const compatibility = memory.getU32(abi.STATE_COMPAT_8);
-    // The engine writes the active times of consumers only in this mode.
-    memory.setU32(abi.STATE_COMPAT_8, 1);
     memory.database = SCRATCH_DATABASE;
     try {
       change?.();
@@ -109,7 +106,6 @@ export class ValueEngine {
     } finally {
       this.keys.delete(SCRATCH_KEY);
       memory.database = database;
-      memory.setU32(abi.STATE_COMPAT_8, compatibility);
     }
   }
 }

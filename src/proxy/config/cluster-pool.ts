@@ -34,7 +34,6 @@ export function clusterPoolFields(
     listen: addressText(listen),
     cluster: nodes.map(addressText),
     fan_out: true,
-    compat_version: config.compatVersion,
     ...(login.password !== "" && {
       redis_user: textOrBytes(login.name),
       redis_auth: textOrBytes(login.password),

@@ -78,7 +78,6 @@ export class PoolReader {
       retryAfterMs: fields.number("server_retry_timeout"),
       fansOut: fields.flag("fan_out"),
       refusesPartial: fields.flag("refuse_partial"),
-      compatVersion: fields.oneOf("compat_version", ["7.0", "8"]),
       ...tls,
     };
   }

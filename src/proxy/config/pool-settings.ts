@@ -1,7 +1,6 @@
 // The validated settings of one pool.
 import type { UserDefinitions } from "../../acl/users.ts";
 import type { Address } from "../../client/address.ts";
-import type { CompatVersion } from "../../resp/compatibility.ts";
 import type { DistributionOptions, WeightedShard } from "../routing/distribution.ts";
 import type { PoolTls } from "./tls.ts";
 
@@ -66,6 +65,4 @@ export interface PoolSettings extends PoolTls {
   readonly fansOut: boolean;
   /** Refuse the scripts and SORT requests that would see one shard in place of all. */
   readonly refusesPartial: boolean;
-  /** Applies to the replies that the proxy writes itself. */
-  readonly compatVersion: CompatVersion;
 }

@@ -5,14 +5,13 @@ import {
   killClients,
   listedClients,
 } from "../../commands/connection/client-filters.ts";
-import { libraryFields } from "../../commands/connection/client-line.ts";
 import { setClientName, setLibraryInfo } from "../../commands/connection/clients.ts";
 import type { Args } from "../../engine/args.ts";
 import { steadyMs } from "../../io/clock.ts";
 import type { Reply } from "../../resp/reply.ts";
 import type { ProxyClient } from "./client.ts";
 
-/** Has the fields of Redis 7.0, because libraries parse them. The proxy lacks the buffers whose sizes are 0. */
+/** Has Redis's fields up to `lib-ver`, because libraries parse them. The proxy lacks the buffers whose sizes are 0. */
 export function describe(client: ProxyClient): string {
   const { connection, loop, profile, replies, subscriptions, transaction, unsentBytes } = client;
   const secondsSince = (atMs: number): number => Math.floor((steadyMs() - atMs) / 1000);
@@ -45,7 +44,8 @@ export function describe(client: ProxyClient): string {
     ["user", client.user.name],
     ["redir", client.tracking?.redirect ?? -1],
     ["resp", profile.protocol],
-    ...libraryFields(client, client.pool.settings.compatVersion),
+    ["lib-name", client.libraryName],
+["lib-ver", client.libraryVersion],
   ];
   return `${fields.map(([name, value]) => `${name}=${value}`).join(" ")}\n`;
 }
@@ -70,7 +70,6 @@ export const clientsOf = (caller: ProxyClient): FilterableClients<ProxyClient> =
   caller,
   nowMs: steadyMs(),
   users: caller.pool.users,
-  compatVersion: caller.pool.settings.compatVersion,
   flagsOf,
   databaseOf: ({ profile }) => profile.database,
 });

@@ -180,7 +180,7 @@ export class ProxyClient implements ConnectionHandler, ReplyOutlet, RequestHandl
       this.connection.abort(); // HTTP, possibly a cross-protocol attack from a web page: send nothing more
       return this.closed();
     }
-    if (row === undefined) return this.#refuse(notFound(table, args, settings.compatVersion));
+    if (row === undefined) return this.#refuse(notFound(table, args));
     if (!table.acceptsCount(id, requests.count)) return this.#refuse(wrongArity(table, id));
     if (!this.isAuthenticated && (table.flags[id]! & flagBit.no_auth) === 0) return this.replyError(NO_AUTH);
     const { at, start } = this.loop.decoder;

@@ -1,9 +1,9 @@
 // The commands that concern only a client's connection. They are the same in every kind of session.
 import { READ_ONLY_CLIENT_NAME } from "../../acl/read-only-client.ts";
 import { setClientName } from "../../commands/connection/clients.ts";
-import { modulesInHello, writeModules } from "../../commands/server/built-in-modules.ts";
+import { writeModules } from "../../commands/server/built-in-modules.ts";
 import type { Args } from "../../engine/args.ts";
-import { REDIS_VERSIONS } from "../../resp/compatibility.ts";
+import { REDIS_VERSION } from "../../resp/redis-version.ts";
 import {
   DISCARD_WITHOUT_MULTI,
   EXEC_WITHOUT_MULTI,
@@ -58,7 +58,7 @@ function hello(client: ProxyClient, args: Args, reply: Reply): void {
   reply.map(7);
   for (const [name, value] of [
     ["server", "redis"],
-    ["version", REDIS_VERSIONS[client.pool.settings.compatVersion]],
+    ["version", REDIS_VERSION],
     ["proto", protocol],
     ["id", client.id],
     ["mode", "standalone"],
@@ -69,7 +69,7 @@ function hello(client: ProxyClient, args: Args, reply: Reply): void {
     else reply.bulk(value);
   }
   reply.bulk("modules");
-  writeModules(modulesInHello(client.pool.settings.compatVersion, client.pool.commands.modules), reply);
+  writeModules(client.pool.commands.modules, reply);
 }
 
 function quit(client: ProxyClient): void {

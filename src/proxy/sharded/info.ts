@@ -8,7 +8,7 @@ import type { Args } from "../../engine/args.ts";
 import { steadyMs } from "../../io/clock.ts";
 import { processId } from "../../io/process.ts";
 import { runtime } from "../../io/runtime.ts";
-import { REDIS_VERSIONS } from "../../resp/compatibility.ts";
+import { REDIS_VERSION } from "../../resp/redis-version.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import { renderSections, type Section } from "../../resp/info-fields.ts";
 import type { Reply } from "../../resp/reply.ts";
@@ -37,7 +37,7 @@ export const proxySectionsOf = ({ pool, client }: ShardRouter, masters?: MasterI
   [
     "Server",
     [
-      ["redis_version", REDIS_VERSIONS[pool.settings.compatVersion]],
+      ["redis_version", REDIS_VERSION],
       ["slotmesh_version", VERSION],
       ["redis_mode", "standalone"],
       ["runtime", runtime],

@@ -43,7 +43,7 @@ const POLL_INTERVAL_MS = 20;
 const LATE_REPLY_MS = 2000;
 
 export function scan(router: ShardRouter, args: Args): void {
-  const cursor = cursorAt(args, 1, router.pool.settings.compatVersion);
+  const cursor = cursorAt(args, 1);
   const { slots, shards } = router.set;
   if (slots !== undefined) {
     const stop = slotPositionAt(cursor, slots, nowMs());
@@ -158,7 +158,7 @@ function listMoved(
   slots: SlotHistory<ProxyShard>,
   stop: SlotScanPosition,
 ): void {
-  const { patternAt, type, count } = readOptions(args, router.pool.settings.compatVersion);
+  const { patternAt, type, count } = readOptions(args);
   const glob = patternAt === undefined ? undefined : new Glob(args.bytes(patternAt));
   replyWith(
     router.client.replies.reserve(),

@@ -154,7 +154,6 @@ export class FunctionEngine {
   run(target: LibraryFunction, keyAt: number, keyCount: number): ScriptStop | undefined {
     this.#keyAt = keyAt;
     this.#keyCount = keyCount;
-    if (this.#current?.runtime.isOutdated) this.#current = undefined;
     const reference = this.#current?.references.get(target) ?? this.#reload(target);
     if (typeof reference !== "number") return reference;
     return this.#trackSuspension(this.#current!.runtime.run(reference, this.#prepare, 2));
@@ -248,7 +247,6 @@ export class FunctionEngine {
     // Client commands are rejected with -BUSY before they reach this point. A full sync from the master can
     // get here while it loads libraries. The sync then fails and is retried.
     if (this.#isSuspended) throw new ReplyError("BUSY a function is running");
-    if (this.#current?.runtime.isOutdated) this.#current = undefined;
     const { runtime, globals } = (this.#current ??= this.#createRuntime());
     const { sandbox } = runtime;
     const reference = sandbox.compile(code.subarray(length), "@user_function");

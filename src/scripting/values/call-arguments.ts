@@ -90,7 +90,7 @@ export class CallArguments {
       const from = wasm.scoreText(value) + 1; // after the length
       return copyBytes(bytes, from, from + bytes[from - 1]!, bytes, at) - at;
     }
-    const text = Object.is(value, -0) && this.host.compatVersion === "7.0" ? "-0" : String(value);
+    const text = String(value);
     for (let i = 0; i < text.length; i++) bytes[at + i] = text.charCodeAt(i);
     return text.length;
   }

@@ -5,7 +5,7 @@ import { RuleError } from "../../acl/rule-error.ts";
 import { parseScriptUser } from "../../acl/script-user.ts";
 import { DEFAULT_USER, passwordRules, type User, type Users } from "../../acl/users.ts";
 import { byteText, fromUnicode } from "../../base/byte-text.ts";
-import { denialText, deniedName, requestDenied, scriptCallDenied } from "../../commands/acl/denials.ts";
+import { deniedName, requestDenied, scriptCallDenied } from "../../commands/acl/denials.ts";
 import { describeClient } from "../../commands/connection/client-line.ts";
 import type { AccessControl, Client } from "../../commands/context.ts";
 import { type Denial, PermissionCheck } from "../../commands/permissions.ts";
@@ -123,13 +123,10 @@ export class NodeAccessControl implements AccessControl {
     if (denial === undefined) return undefined;
     const { isInScript, user } = client;
     const row = this.parts.table.rows[id]!;
-    if (this.parts.config.compatVersion === "7.0")
-      return isInScript ? new ReplyError(scriptCallDenied(denial)) : requestDenied(denial, row);
-    const prefix = isInScript ? "ERR ACL failure in script:" : "NOPERM";
-    return new ReplyError(`${prefix} ${denialText(denial, row, user.name)}`);
+    return (isInScript ? scriptCallDenied : requestDenied)(denial, row, user.name);
   }
 
-  /** Returns the INFO fields that count denials, which Redis 7.0 lacks. Valkey's field appears with its first denial. */
+  /** Returns the INFO fields that count denials. Valkey's field appears with its first denial. */
   denialFields(): Field[] {
     const { auth, command: cmd, key, channel, "tls-cert": tls_cert, database: db } = this.denials.totals;
     return Object.entries({ auth, cmd, key, channel, tls_cert, ...(db > 0 && { db }) }).map(
@@ -138,8 +135,8 @@ export class NodeAccessControl implements AccessControl {
   }
 
   #record(client: ClientConnection, event: Pick<DenialEvent, "reason" | "object" | "username">): void {
-    const { table, memory, config } = this.parts;
-    const clientInfo = describeClient(client, table, memory.steadyMs, config.compatVersion);
+    const { table, memory } = this.parts;
+    const clientInfo = describeClient(client, table, memory.steadyMs);
     const times = { atMs: memory.nowMs, steadyAtMs: memory.steadyMs };
     this.denials.add({ ...event, ...times, context: contextOf(client), clientInfo });
   }

@@ -64,12 +64,10 @@ export class SlotRouting implements SlotAuthority {
     { slot, isCrossSlot, isPinned, needsOnlyOwner, id, flags, eachKey }: SlotRequest,
     client: ClientConnection,
   ): RouteRejection | undefined {
-    const { config, table, keys, memory, splitSlots } = this.parts;
-    const isCompat8 = config.compatVersion === "8";
+    const { table, keys, memory, splitSlots } = this.parts;
     const row = table.rows[id]!;
-    // Redis 7.0 routes the shard channels of a transaction like keys.
     const isChannelOf = (command: number): boolean =>
-      table.rows[isCompat8 ? command : id]!.group === "pubsub";
+      table.rows[command]!.group === "pubsub";
     let hasOnlyChannels = !isPinned;
     eachKey((_, command) => (hasOnlyChannels &&= isChannelOf(command)));
     const verdict = route(this.state, {
@@ -90,7 +88,7 @@ export class SlotRouting implements SlotAuthority {
         let present = 0;
         let missing = 0;
         eachKey((key, command) => {
-          if (isChannelOf(command) && isCompat8) return;
+          if (isChannelOf(command)) return;
           if (keys.has(key, LOOKUP_PEEK)) present++;
           else missing++;
         });

@@ -72,8 +72,6 @@ export abstract class ClientSession {
   /** True while the current requests are calls from this client's script. */
   isInScript = false;
   scriptTimeUs: number | undefined;
-  /** The script's declared keys. Under `compat-version 7.0`, tracking records them, whatever the script reads. */
-  scriptKeys: readonly string[] | undefined;
   watchedCount = 0;
   /** Total length of the watched keys, and of the subscribed channels and patterns. */
   entryNameBytes = 0;

@@ -35,7 +35,7 @@ export function createConnections({ base }: { readonly base: BaseLayer }): Conne
   const generations = new WriteGenerations(memory);
   const replyBarrier = new ReplyBarrier(generations);
   const clients = new Clients({ config, log, replyBarrier, requests, stats, users });
-  const output = new ReplyOutput(config, memory, replies, reply);
+  const output = new ReplyOutput(memory, replies, reply);
   const logs = new Logs(backlog);
 
   const ports = new Ports({ config, directory, domain, log });

@@ -1,10 +1,8 @@
 // Manages the reply arena between the requests of a batch: reserves room for each reply, and removes the
 // replies that CLIENT REPLY suppresses.
 import { STATE_REPLY, STATE_REPLY_END, STATE_REPLY_LIMIT } from "../../../assembly/abi.ts";
-import type { Config } from "../../config/config.ts";
 import type { ReplyArena } from "../../engine/arena.ts";
 import type { Memory } from "../../engine/memory.ts";
-import { errorText } from "../../resp/compatibility.ts";
 import { OUT_OF_MEMORY } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import type { ClientConnection } from "./client.ts";
@@ -24,7 +22,6 @@ const REPLY_LIMIT = STATE_REPLY_LIMIT >> 2;
 
 export class ReplyOutput {
   constructor(
-    private readonly config: Config,
     private readonly memory: Memory,
     private readonly replies: ReplyArena,
     private readonly reply: Reply,
@@ -33,7 +30,7 @@ export class ReplyOutput {
   /** Writes an error reply, or an OOM error if the text, which may quote the request, does not fit. */
   error(text: string): void {
     try {
-      this.reply.error(errorText(text, this.config.compatVersion));
+      this.reply.error(text);
     } catch (error) {
       if (error !== OUT_OF_MEMORY) throw error;
       this.reply.error(OUT_OF_MEMORY);

@@ -238,9 +238,7 @@ export class Admission {
   }
 
   #needsMemory(closed: number, id: number): boolean {
-    const { config, table } = this.parts;
-    if ((closed & NEEDS_MEMORY) !== 0) return true;
-    return config.compatVersion === "8" && table.rows[id]!.command.inRedis8 === "denyoom";
+    return (closed & NEEDS_MEMORY) !== 0 || this.parts.table.rows[id]!.command.inRedis8 === "denyoom";
   }
 
   #diskError(closed: number, id?: number): ReplyError | undefined {

@@ -85,7 +85,6 @@ interface RunnerParts extends Parts<
   | "feed"
   | "tracking"
   | "pushes"
-  | "notifications"
 > {
   readonly errors: RequestErrors;
   readonly context: RequestContext;
@@ -325,7 +324,7 @@ export class CommandRunner {
     const hasEvents = requests.memory.u32[EVENT_COUNT] !== 0;
     const isUnit = this.#needsUnit(id, status) && !client.isExecuting;
     if (isUnit) changes.beginUnit();
-    if (hasEvents) this.#handleEvents(id);
+    if (hasEvents) changes.handleEvents();
     this.#propagate(client, source, status);
     if (isUnit) changes.endUnit();
     this.afterCommand(client, id);
@@ -336,17 +335,6 @@ export class CommandRunner {
     const { changes } = this.parts;
     if (status >= RECORDED) changes.propagateRewritten(status - RECORDED, client.database);
     else if (status > 0) changes.propagateVerbatim(status, client.database, multibulk ? start : at, at);
-  }
-
-  /** The reply is already written, so the row decides whether notifications go before or after it. */
-  #handleEvents(id: number): void {
-    const { table, changes, notifications } = this.parts;
-    const { repliesFirst, shortcut } = table.rows[id]!.command;
-    // The shortcut of a blocking pop keeps the order of its handler, which notifies after the reply.
-    const isBlockingPop = shortcut !== undefined && (table.flags[id]! & flagBit.blocking) !== 0;
-    notifications.position = repliesFirst === true || isBlockingPop ? "after" : "before";
-    changes.handleEvents();
-    notifications.position = "here";
   }
 
   #runHandler(client: ClientConnection, id: number, source: Decoder, replyAt: number): void {

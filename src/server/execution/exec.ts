@@ -25,7 +25,6 @@ interface ExecParts extends Parts<
   | "generations"
   | "stats"
   | "pushes"
-  | "notifications"
 > {
   readonly errors: RequestErrors;
   readonly admission: Admission;
@@ -85,7 +84,7 @@ export class Exec {
     isReplySuppressed: boolean,
     unqueued: UnqueuedRequests | undefined,
   ): void {
-    const { changes, notifications, pushes, reply, transactions } = this.parts;
+    const { changes, pushes, reply, transactions } = this.parts;
     reply.protocol = client.protocol;
     if (!transactions.mayRun(client, transaction)) {
       this.parts.generations.revealAll(); // the abort reveals a write to a watched key
@@ -97,14 +96,12 @@ export class Exec {
     const { writtenBytes } = client;
     transaction.isExecuting = true;
     changes.beginUnit();
-    notifications.isInTransaction = true;
     if (unqueued !== undefined) unqueued.runAll(client, runner);
     else
       transaction.queue.each(
         (decoder) => this.#runQueued(runner, client, decoder, isReplySuppressed),
         changes,
       );
-    notifications.isInTransaction = false;
     changes.endUnit();
     if (client.writtenBytes !== writtenBytes) pushes.onReplyPartlySent(); // no push can precede it now
   }

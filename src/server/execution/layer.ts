@@ -72,7 +72,7 @@ export function createExecution(lower: LowerLayers): ExecutionLayer {
   const { clients, generations, logs, output } = lower.connections;
   const { acl } = lower.access;
   const { changes, eviction, feed, frame, memoryCeiling } = lower.writes;
-  const { blocking, notifications, pushes, tracking } = lower.pubsub;
+  const { blocking, pushes, tracking } = lower.pubsub;
 
   const scripts = createScripts(lower);
   const checks = createChecks(lower, scripts, (client) => dispatcher.run(client));
@@ -101,7 +101,6 @@ export function createExecution(lower: LowerLayers): ExecutionLayer {
       feed,
       generations,
       memoryCeiling,
-      notifications,
       observer,
       output,
       pushes,
@@ -121,7 +120,6 @@ export function createExecution(lower: LowerLayers): ExecutionLayer {
     errors,
     gates,
     generations,
-    notifications,
     output,
     pushes,
     replies,
@@ -211,7 +209,6 @@ export function createExecution(lower: LowerLayers): ExecutionLayer {
       dispatcher,
       gates,
       memory: requests.memory,
-      notifications,
       observer,
       replies,
       reply,

@@ -17,9 +17,6 @@ const PER_CALL_TIMING_BELOW_US = 1000;
 /** An argument is quoted in pieces, because one replacement with tens of millions of matches aborts V8. */
 const QUOTED_PIECE_BYTES = 65_536;
 
-/** The client address that the command logs show for a script's commands. */
-const SCRIPT_ADDRESS = { "7.0": "?:0", "8": "" } as const;
-
 const LOG_DIRECTIVES = [
   ["slow", "slowlog-log-slower-than", "slowlog-max-len"],
   ["large-request", "commandlog-request-larger-than", "commandlog-large-request-max-len"],
@@ -98,7 +95,7 @@ export class CommandObserver implements LoggedArgs {
   #record(log: CommandLog, value: number, client: ClientConnection, args: LoggedArgs = this): void {
     if (value < log.threshold) return;
     const [address, clientName] = client.isInScript
-      ? [SCRIPT_ADDRESS[this.parts.config.compatVersion], ""]
+      ? ["", ""]
       : [client.address, client.name];
     const atSeconds = Math.floor(nowMs() / 1000);
     log.add({

@@ -55,7 +55,7 @@ export class RequestContext implements Context {
   }
 
   get nowMs(): number {
-    return this.parts.memory.commandMs;
+    return this.parts.memory.nowMs;
   }
 
   get steadyMs(): number {

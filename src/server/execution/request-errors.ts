@@ -28,7 +28,7 @@ export class RequestErrors {
     if (client.transaction === undefined) client.asking = false;
     else client.transaction.isAborted = true;
     if (tracking.isActive) tracking.onRejected(client, undefined);
-    const refusal = notFound(table, args, config.compatVersion);
+    const refusal = notFound(table, args);
     if (client.onError !== undefined) this.#reportReplayError(client, refusal, args.text(0));
     stats.recordErrorReply(refusal.message);
     const replyAt = replies.length;

@@ -58,7 +58,6 @@ interface ScriptCallParts
       | "config"
       | "gates"
       | "keys"
-      | "notifications"
       | "replies"
       | "reply"
       | "requests"
@@ -202,7 +201,6 @@ export class ScriptCalls {
   }
 
   #enter(client: ClientConnection, database: number): void {
-    const { notifications } = this.parts;
     this.#client = client;
     this.#savedUser = client.user;
     client.user = client.scriptUser ?? client.user;
@@ -214,12 +212,11 @@ export class ScriptCalls {
     client.isInScript = true;
     this.#savedAsking = client.asking;
     client.asking = this.#wasAsking;
-    if (!notifications.isInTransaction) notifications.isBeforeReply = true;
     this.runner.timer.sinceUs = this.parts.dispatcher.timer.sinceUs;
   }
 
   end(): void {
-    const { changes, notifications, reply, requests } = this.parts;
+    const { changes, reply, requests } = this.parts;
     const client = this.#client!;
     this.runner.timer.stop();
     this.parts.dispatcher.timer.cachedNowUs = this.runner.timer.sinceUs;
@@ -231,7 +228,6 @@ export class ScriptCalls {
     client.replyMode = this.#savedReplyMode;
     this.#scriptDatabase = client.database;
     client.database = this.#savedDatabase;
-    notifications.isBeforeReply = false;
     const { memory } = requests;
     for (let i = 0; i < STATE.length; i++) memory.u32[STATE[i]!] = this.#savedState[i]!;
     this.#savedRequest.restore();
@@ -312,8 +308,6 @@ export class ScriptCalls {
     if (denial !== undefined) return denial.message;
     this.abortError ??= this.#partialCalls.refusal(client, id, this.#slot);
     if (this.abortError !== undefined) return this.abortError;
-    if ((flags & flagBit.blocking) !== 0 && !this.#isCompat8 && this.#hasBlockOption())
-      return `ERR ${this.parts.args.latin1(0)} command is not allowed with BLOCK option from scripts`;
     const isChecked = closedGates !== 0 && !client.isMaster && !this.hasWritten;
     if (isChecked && this.parts.admission.wouldReadStale(closedGates)) return STALE_FOR_SCRIPT.message;
     if ((flags & (flagBit.write | flagBit.may_replicate)) !== 0 && this.#permissions.isReadOnly)
@@ -331,23 +325,12 @@ export class ScriptCalls {
     return undefined;
   }
 
-  get #isCompat8(): boolean {
-    return this.parts.config.compatVersion === "8";
-  }
-
-  /** Redis 8 lets scripts call blocking commands, which then return at once. */
+  /** Scripts may call blocking commands, which then return at once. */
   #ignoresNoScript(id: number): boolean {
     const { scripting, table } = this.parts;
     const isScriptable =
       (table.flags[id]! & flagBit.blocking) !== 0 || table.rows[id]!.command.inRedis8 === "scriptable";
-    return scripting.allowsAll || (isScriptable && this.#isCompat8);
-  }
-
-  /** True for XREAD or XREADGROUP with the BLOCK option. */
-  #hasBlockOption(): boolean {
-    const { args } = this.parts;
-    for (let i = 1; i < args.count && !args.is(i, "STREAMS"); i++) if (args.is(i, "BLOCK")) return true;
-    return false;
+    return scripting.allowsAll || isScriptable;
   }
 
   #routingError(client: ClientConnection, id: number, argc: number): string | undefined {
@@ -355,7 +338,7 @@ export class ScriptCalls {
     const router = this.#earlierRouter ?? this.parts.router;
     const rejection = router.route(id, argc, client);
     if (rejection !== undefined)
-      return routingErrorText(rejection, this.parts.table.rows[id]!.fullName, this.#isCompat8);
+      return routingErrorText(rejection, this.parts.table.rows[id]!.fullName);
     const slot = router.pinnedSlot(id, client) ?? requests.memory.u32[SLOT]!;
     if (slot === NO_SLOT || slot === this.#slot || this.#permissions.allowsCrossSlot) return undefined;
     if (this.#slot !== NO_SLOT) return router.bindsKeys ? CROSS_SLOT : undefined;
@@ -365,11 +348,10 @@ export class ScriptCalls {
   }
 }
 
-function routingErrorText(rejection: RouteRejection, command: string, isCompat8: boolean): string {
+function routingErrorText(rejection: RouteRejection, command: string): string {
   const text = rejection === POSTPONE ? "" : rejection.message;
   if (text.startsWith("CLUSTERDOWN The cluster is down"))
     return text.endsWith("read commands") ? DOWN_FOR_WRITES : DOWN;
-  if (!isCompat8) return NON_LOCAL_KEY;
   if (text.startsWith("CROSSSLOT"))
     return `ERR Command '${command}' in script attempted to access keys that don't hash to the same slot`;
   if (text.startsWith("TRYAGAIN"))

@@ -115,11 +115,8 @@ export class NodeTransactions implements Transactions {
     const role = this.#roles[id];
     if (role === EXECUTES) return transaction.needs;
     if (role === ENDS) return 0;
-    const { conditions, config, requests } = this.parts;
-    // Redis 7.0 queues no command above `maxmemory`.
-    if (conditions.maxMemoryBytes.value > 0 && config.compatVersion !== "8") return NEEDS_MEMORY;
     // A full node queues reads and deletions in its reserve, which snapshots need too.
-    const { ceiling } = requests.memory;
+    const { ceiling } = this.parts.requests.memory;
     const isLong = ceiling.isNear && transaction.queue.length > ceiling.fixedReserveBytes / 4;
     return isLong ? NEEDS_MEMORY : 0;
   }

@@ -1,6 +1,5 @@
-// INFO: sections of `field:value` lines. Names and order are those of Redis 7.0, so that tools can parse
-// them. Fields for features that slotmesh lacks (forks, I/O threads) are zero. The fields of Redis 8
-// follow at the end of their section.
+// INFO: sections of `field:value` lines, with Redis's names so that tools can parse them. Fields for features that
+// slotmesh lacks (forks, I/O threads) are zero. A field that slotmesh does not measure is omitted.
 import type { User } from "../../acl/users.ts";
 import type { Config } from "../../config/config.ts";
 import { type Field, FieldRenderer, type Section } from "../../resp/info-fields.ts";
@@ -44,8 +43,7 @@ export class Info {
 
   constructor(
     private readonly config: Config,
-    private readonly sections: Omit<Sections, "Threads">,
-    private readonly redis8: Partial<Sections>,
+    private readonly sections: Sections,
     private readonly indexes: { readonly isActive: boolean },
   ) {}
 
@@ -57,13 +55,8 @@ export class Info {
   read(isWanted: (name: string) => boolean): readonly Section[] {
     return SECTION_NAMES.filter((name) => this.has(name) && isWanted(name)).map((name) => [
       name,
-      this.#fieldsOf(name, true),
+      this.sections[name](),
     ]);
-  }
-
-  #fieldsOf(name: SectionName, withRedis8: boolean, reader?: User): readonly Field[] {
-    const fields = name === "Threads" ? [] : this.sections[name](reader);
-    return withRedis8 ? fields.concat(this.redis8[name]?.() ?? []) : fields;
   }
 
   /**
@@ -73,15 +66,14 @@ export class Info {
   render(requested: ReadonlySet<string>, reader?: User): string {
     const all = requested.has("all") || requested.has("everything");
     const byDefault = requested.size === 0 || requested.has("default");
-    const withRedis8 = this.config.compatVersion === "8";
     let text = "";
     for (const { name, lowerName, renderer } of this.#renderers) {
       const isNamed = requested.has(lowerName);
       const isWanted = isNamed || all || (byDefault && !NON_DEFAULT_SECTIONS.has(name));
-      if (!isWanted || !this.has(name) || (name === "Threads" && !withRedis8)) continue;
-      // Redis 7.0 lacks Search and Hotkeys, so they appear only on request or while their feature is in use.
+      if (!isWanted || !this.has(name)) continue;
+      // Search and Hotkeys appear only on request or while their feature is in use.
       if (name === "Search" && !isNamed && !this.indexes.isActive) continue;
-      const fields = this.#fieldsOf(name, withRedis8, reader);
+      const fields = this.sections[name](reader);
       if (name === "Hotkeys" && !isNamed && fields.length === 0) continue;
       text += `${text === "" ? "" : "\r\n"}# ${name}\r\n${renderer.render(fields)}`;
     }

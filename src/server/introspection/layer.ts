@@ -16,7 +16,7 @@ import type { Sentinel } from "../sentinel/sentinel.ts";
 import { configAdmin } from "./configure.ts";
 import { controlAdmin, type ShutdownControl } from "./control.ts";
 import { NodeDebugging } from "./debugging.ts";
-import { Info } from "./info.ts";
+import { Info, type Sections } from "./info.ts";
 import { memoryAdmin } from "./memory.ts";
 import { collectSamples } from "./metrics/metric-samples.ts";
 import { MetricsPort } from "./metrics/port.ts";
@@ -24,7 +24,6 @@ import { memoryFields } from "./sections/memory.ts";
 import { peerSections } from "./sections/peers.ts";
 import { persistenceFields } from "./sections/persistence.ts";
 import { processSections } from "./sections/process.ts";
-import { redis8Sections } from "./sections/redis-8.ts";
 import { searchFields } from "./sections/search.ts";
 import { latencyOf, seriesSections } from "./sections/series.ts";
 import { resetStatistics, statsFields } from "./sections/stats.ts";
@@ -156,37 +155,18 @@ function createInfo(
   const { sentinel } = lower;
   const { replica } = replication;
 
-  const sections = {
+  const sections: Sections = {
     ...processSections(config, tls, status, shutdown),
     ...peerSections({
-      blockedClients,
-      clients,
-      cluster,
-      config,
-      hold: lower.settings?.hold,
-      replication,
-      sentinel,
-      tracking,
+blockedClients, blocking, clients, cluster, config, hold: lower.settings?.hold, pubsub, replication, sentinel, tracking, transactions,
     }),
     ...seriesSections({ config, keys, stats, table }),
-    Memory: () => memoryFields(memoryUsage.memoryStats(), config, functions),
+    Memory: () => memoryFields(memoryUsage.memoryStats(), { config, functions, slotMigrations, stats }),
     Persistence: () => persistenceFields({ aof, changes, conditions, persistence, replica }),
+    Threads: () => [["io_thread_0", { clients: clients.count, reads: stats.totals.reads, writes: stats.totals.writes }]],
     Hotkeys: () => hotKeys.infoFields(),
     Search: () => searchFields(maintenance),
-    Stats: () => statsFields({ changes, defrag, eviction, keys, migration, pubsub, stats, table, tracking }),
+    Stats: () => statsFields({ acl, changes, commandLogs, defrag, eviction, keys, migration, pubsub, stats, table, tracking }),
   };
-  const redis8 = redis8Sections({
-    acl,
-    blocking,
-    clients,
-    commandLogs,
-    config,
-    persistence,
-    pubsub,
-    replica,
-    slotMigrations,
-    stats,
-    transactions,
-  });
-  return new Info(config, sections, redis8, maintenance);
+  return new Info(config, sections, maintenance);
 }

@@ -1,18 +1,6 @@
 // Clients that are blocked on keys. Keys are served in the order in which they became ready, and the clients
 // of a key in the order in which they blocked. Serving starts after the request or transaction has finished.
-import {
-  CLASS_READY,
-  EVENT_READY,
-  EVENT_STREAM_REMOVED,
-  LOOKUP_NO_TOUCH,
-  LOOKUP_PEEK,
-  STATE_DB,
-  STATE_GROWTH_WAITERS,
-  STATE_NO_TOUCH,
-  STATE_PROTOCOL,
-  TYPE_NONE,
-  TYPE_STREAM,
-} from "../../../assembly/abi.ts";
+import { CLASS_READY, EVENT_READY, EVENT_STREAM_REMOVED, LOOKUP_PEEK, STATE_DB, STATE_GROWTH_WAITERS, STATE_NO_TOUCH, STATE_PROTOCOL, TYPE_NONE, TYPE_STREAM } from "../../../assembly/abi.ts";
 import { byteText } from "../../base/byte-text.ts";
 import { hasSlot, type SlotBitmap } from "../../base/slot-bitmap.ts";
 import type { BlockedRequest } from "../../cluster/route.ts";
@@ -20,7 +8,6 @@ import type { Blocking, WaitCondition } from "../../commands/blocking.ts";
 import type { Client, Context } from "../../commands/context.ts";
 import { flagBit } from "../../commands/flags.ts";
 import type { CommandTable } from "../../commands/table.ts";
-import type { Config } from "../../config/config.ts";
 import type { Args } from "../../engine/args.ts";
 import { FilteredKeyMap, KeyFilter } from "../../engine/key-filter.ts";
 import type { Keys } from "../../engine/keys.ts";
@@ -74,7 +61,6 @@ interface BlockingKey {
 interface BlockedKeysParts {
   readonly acl: NodeAccessControl;
   readonly args: Args;
-  readonly config: Config;
   readonly memory: Memory;
   readonly keys: Keys;
   readonly table: CommandTable;
@@ -146,7 +132,7 @@ export class BlockedKeys implements Blocking {
       request: this.parts.args.copy(),
     };
     for (const entry of blocked.entries) {
-      if (want.errorIfDeleted !== undefined && !entry.clients.has(blocked)) entry.onDeletionCount++;
+      if (want.endsOnDeletion === true && !entry.clients.has(blocked)) entry.onDeletionCount++;
       entry.clients.add(blocked);
     }
     this.#count[want.type]!++;
@@ -173,7 +159,7 @@ export class BlockedKeys implements Blocking {
     if (this.#count[isRemoval ? TYPE_STREAM : kind - EVENT_READY] === 0) return;
     const blockingKey = this.#blockingKeys.get(database, byteText(key));
     if (blockingKey === undefined) return;
-    if (isRemoval && this.parts.config.compatVersion === "8" && !unblocksOnDeletion(blockingKey)) return;
+    if (isRemoval && !unblocksOnDeletion(blockingKey)) return;
     this.#markReady(blockingKey);
   }
 
@@ -262,10 +248,8 @@ export class BlockedKeys implements Blocking {
 
   #poll(): void {
     for (const { database, keys, want } of this.#polled) {
-      // Under Redis 8's rules, checking one key checks the whole request.
-      for (const key of this.parts.config.compatVersion === "8" ? keys.slice(0, 1) : keys)
-        if (this.#admitsWrite(database, key))
-          this.signalReady({ kind: EVENT_READY + want.type, database, key });
+      const key = keys[0]!; // checking one key checks the whole request
+      if (this.#admitsWrite(database, key)) this.signalReady({ kind: EVENT_READY + want.type, database, key });
     }
   }
 
@@ -287,7 +271,7 @@ export class BlockedKeys implements Blocking {
   #remove(blocked: BlockedClient): void {
     for (const entry of blocked.entries) {
       if (!entry.clients.delete(blocked)) continue; // the request repeats the key
-      if (blocked.want.errorIfDeleted !== undefined) entry.onDeletionCount--;
+      if (blocked.want.endsOnDeletion === true) entry.onDeletionCount--;
       if (entry.clients.size === 0) this.#blockingKeys.delete(entry.database, entry.name);
     }
     this.#count[blocked.want.type]!--;
@@ -309,41 +293,36 @@ export class BlockedKeys implements Blocking {
   }
 
   #serveKey(blockingKey: BlockingKey): void {
-    const { config, memory, keys } = this.parts;
+    const { memory, keys } = this.parts;
     const { database, key, clients } = blockingKey;
     let remaining = clients.size; // `#requeue` appends to the set
     for (const blocked of clients) {
       if (remaining-- === 0) return;
       const { target, dependsOnTime } = blocked.want;
       if (dependsOnTime === true && !this.#admitsWrite(database, key)) continue;
-      // Redis 8 runs the request again, so any of its keys may serve the client.
-      const sources = config.compatVersion === "8" ? blocked.keys : [key];
-      // Check the key too: MIGRATE may have started on it while a client waited for its target.
+      // The request runs again, so any of its keys may serve the client, and MIGRATE may have started on one.
       if (
-        !sources.every((source) => this.#mayWrite(source)) ||
+        !blocked.keys.every((source) => this.#mayWrite(source)) ||
         (target !== undefined && !this.#mayWrite(target))
       ) {
         this.#postponed.add(blockingKey);
         return;
       }
       memory.database = database;
-      // Redis 8 does not delete an expired key here.
-      const type = keys.type(key, config.compatVersion === "8" ? LOOKUP_PEEK : LOOKUP_NO_TOUCH);
+      const type = keys.type(key, LOOKUP_PEEK); // like Redis, this does not delete an expired key
       if (type === TYPE_NONE && !unblocksOnDeletion(blockingKey)) return;
-      const { has, errorIfDeleted } = blocked.want;
+      const { has, endsOnDeletion } = blocked.want;
       if (type !== blocked.want.type) {
-        if (errorIfDeleted === undefined) continue;
-        if (config.compatVersion === "8") this.#serveClient(blocked, key);
-        else this.parts.blockedClients.unblockWithError(blocked.client, errorIfDeleted);
+        if (endsOnDeletion === true) this.#serveClient(blocked, key);
       } else if (has?.(this.context, key) ?? true) {
         this.#serveClient(blocked, key);
-      } else if (config.compatVersion === "8") {
+      } else {
         this.#requeue(blocked);
       }
     }
   }
 
-  /** In Redis 8, a request that finds nothing blocks again, behind the other clients of its keys. */
+  /** A request that finds nothing blocks again, behind the other clients of its keys. */
   #requeue(blocked: BlockedClient): void {
     for (const { clients } of blocked.entries) if (clients.delete(blocked)) clients.add(blocked);
   }

@@ -35,14 +35,13 @@ export function createPubSub(lower: LowerLayers): PubSubLayer {
 
   const pushes = new Pushes(replies, replyBarrier, changes);
   const pubsub = new NodePubSub({ clients, keys, memory, pushes, replyBarrier });
-  const notifications = new Notifications(memory, pubsub, pushes, conditions, config);
+  const notifications = new Notifications(memory, pubsub, conditions, config);
   const tracking = new KeyTracking({ args, clients, config, feed, gates, memory, pushes, table });
   const blockedClients = new BlockedClients({ logs, pushes, replies, reply, stats });
   const blocking = new BlockedKeys({
     acl,
     args,
     blockedClients,
-    config,
     frame,
     gates,
     keys,

@@ -1,6 +1,5 @@
 // Publishes keyspace notifications. The engine reports only the event classes that `notify-keyspace-events`
 // enables, and none while no subscription can match a notification.
-import { EVENT_EXPIRED, EVENT_KEYMISS, EVENT_NEW } from "../../../assembly/abi.ts";
 import { bytesOf } from "../../base/byte-text.ts";
 import { joinBytes } from "../../base/copies.ts";
 import type { SubscriptionKind } from "../../commands/subscriptions.ts";
@@ -10,14 +9,8 @@ import type { EngineEvent, Memory } from "../../engine/memory.ts";
 import type { Conditions } from "../base/conditions.ts";
 import { Emitter } from "../base/emitter.ts";
 import type { NodePubSub } from "./pubsub.ts";
-import type { PushPosition, Pushes } from "./pushes.ts";
 
 const CLASS_MASK = 0xff00;
-
-/**
- * The engine reports these when a key is looked up or created. A command reports the others after its change.
- */
-const LOOKUP_EVENTS: ReadonlySet<number> = new Set([EVENT_EXPIRED, EVENT_KEYMISS, EVENT_NEW]);
 
 const KEYSPACE = "__keyspace@";
 const KEYEVENT = "__keyevent@";
@@ -50,18 +43,11 @@ export class Notifications {
   readonly #texts = new Map<number, EventTexts>();
   /** The enabled classes as CLASS_ constants. */
   readonly #wanted = new Set<number>();
-  /** Position of notifications relative to the reply, for the client that caused them. */
-  position: PushPosition = "here";
-  /** During EXEC, the caller's notifications follow the whole reply, in the order of the changes. */
-  isInTransaction = false;
-  /** During a script, the caller's notifications precede the reply. */
-  isBeforeReply = false;
   readonly published = new Emitter<[database: number, channel: Uint8Array, payload: Uint8Array]>();
 
   constructor(
     private readonly memory: Memory,
     private readonly pubsub: NodePubSub,
-    private readonly pushes: Pushes,
     private readonly conditions: Conditions,
     config: Config,
   ) {
@@ -75,10 +61,6 @@ export class Notifications {
       if (mayMatch(kind, name, KEYEVENT)) this.#keyeventNames += change;
       if (this.#keyspaceNames + this.#keyeventNames !== before) this.#refresh();
     });
-    config.watch(
-      "compat-version",
-      (version) => (pubsub.ownMessagePosition = version === "8" ? "after" : undefined),
-    );
   }
 
   /** While set, `published` is emitted even for notifications without a subscriber. */
@@ -92,17 +74,16 @@ export class Notifications {
     return this.#wanted.has(kind & CLASS_MASK);
   }
 
-  notify({ kind, database, key, replyOffset }: EngineEvent): void {
+  notify({ kind, database, key }: EngineEvent): void {
     if (!this.mayPublish(kind) || !EVENT_NAMES.has(kind)) return;
     if (this.conditions.isLoading) return; // the writes in an AOF were notified when they first ran
-    const position = this.#positionOf(kind, replyOffset);
     const { name, keyspacePrefix, keyeventChannel } = this.#textsOf(kind, database);
-    if (this.#sendsKeyspace) this.#publish(database, joinBytes([keyspacePrefix, key]), name, position);
-    if (this.#sendsKeyevent) this.#publish(database, keyeventChannel, key, position);
+    if (this.#sendsKeyspace) this.#publish(database, joinBytes([keyspacePrefix, key]), name);
+    if (this.#sendsKeyevent) this.#publish(database, keyeventChannel, key);
   }
 
-  #publish(database: number, channel: Uint8Array, payload: Uint8Array, position: PushPosition): void {
-    this.pubsub.publish("channel", channel, payload, position);
+  #publish(database: number, channel: Uint8Array, payload: Uint8Array): void {
+    this.pubsub.publish("channel", channel, payload);
     if (this.#isRecorded) this.published.emit(database, channel, payload);
   }
 
@@ -118,13 +99,6 @@ export class Notifications {
     };
     this.#texts.set(id, texts);
     return texts;
-  }
-
-  #positionOf(kind: number, replyOffset: number | undefined): PushPosition {
-    if (this.isInTransaction) return "after";
-    if (this.isBeforeReply) return "before";
-    if (replyOffset === undefined || !LOOKUP_EVENTS.has(kind)) return this.position;
-    return this.pushes.positionAt(replyOffset);
   }
 
   #refresh(): void {

@@ -27,7 +27,7 @@ import type { Clients } from "../connections/clients.ts";
 import type { ReplyBarrier } from "../connections/reply-barrier.ts";
 import { ChannelNames } from "./channel-names.ts";
 import { MessageWriter } from "./message-writer.ts";
-import type { PushPosition, Pushes } from "./pushes.ts";
+import type { Pushes } from "./pushes.ts";
 
 type Subscribers = Set<ClientConnection>;
 
@@ -90,8 +90,6 @@ function isLost(before: SlotOwnership, now: SlotOwnership): boolean {
 }
 
 export class NodePubSub implements PubSub {
-  /** If set, the position of every message that a client's own request causes it to receive. */
-  ownMessagePosition: PushPosition | undefined;
   /** The number of clients with a subscription. */
   clientCount = 0;
   /** Upward links. */
@@ -175,16 +173,14 @@ export class NodePubSub implements PubSub {
       for (const name of connection.subscriptions?.[kind] ?? []) this.#remove(connection, kind, name);
   }
 
-  /** @param position applies if the client whose request is running is a subscriber */
   publish(
     kind: "channel" | "shard",
     channel: Uint8Array,
     payload: Uint8Array,
-    position: PushPosition = "here",
   ): number {
     if (!this.#hasSubscriptions(kind)) return 0;
     const patterns = this.#matching(kind, channel, 0, channel.length);
-    return this.#publish(kind, byteText(channel), patterns, payload, 0, payload.length, position);
+    return this.#publish(kind, byteText(channel), patterns, payload, 0, payload.length);
   }
 
   /** Delivers another node's message, except to the clients that have received it from a former owner. */
@@ -199,7 +195,7 @@ export class NodePubSub implements PubSub {
     const name = this.#channelNames.read(args, 1);
     const patterns = this.#matching(kind, args.buffer, args.ptr(1), args.length(1));
     this.#mayRevealWrite = mayRevealWrite;
-    const count = this.#publish(kind, name, patterns, args.buffer, args.ptr(2), args.length(2), "here");
+    const count = this.#publish(kind, name, patterns, args.buffer, args.ptr(2), args.length(2));
     this.#mayRevealWrite = false;
     if (count + this.patternCount > MAX_QUICK_FAN_OUT) this.parts.memory.setU32(STATE_FOUND_LARGE, 1);
     return count;
@@ -217,16 +213,15 @@ export class NodePubSub implements PubSub {
     bytes: Uint8Array,
     from: number,
     length: number,
-    position: PushPosition,
   ): number {
     const subscribers = this.#subscribers[kind].get(name);
     if (subscribers === undefined && patterns.length === 0) return 0;
     this.parts.pushes.flushIfNeeded();
     this.#message.begin(name, bytes, from, length);
     let count = 0;
-    if (subscribers !== undefined) count = this.#deliver(subscribers, name, HEADS[kind], position);
+    if (subscribers !== undefined) count = this.#deliver(subscribers, name, HEADS[kind]);
     if (kind === "shard") this.#countForSlot(name, count);
-    for (const pattern of patterns) count += this.#deliver(pattern.subscribers, name, pattern.head, position);
+    for (const pattern of patterns) count += this.#deliver(pattern.subscribers, name, pattern.head);
     return count;
   }
 
@@ -331,8 +326,8 @@ export class NodePubSub implements PubSub {
     return number <= (delivered?.get(stream) ?? 0) || (last?.stream === stream && number <= last.number);
   }
 
-  /** Enqueues a message for each subscriber, in its protocol version. */
-  #deliver(subscribers: Subscribers, channel: string, head: string, position: PushPosition): number {
+  /** Enqueues a message for each subscriber, in its protocol version. A client receives its own after the reply. */
+  #deliver(subscribers: Subscribers, channel: string, head: string): number {
     const { pushes } = this.parts;
     let protocol: 2 | 3 | undefined;
     let from = 0;
@@ -353,14 +348,14 @@ export class NodePubSub implements PubSub {
         to = pushes.length;
       }
       if (client.protocol === protocol) {
-        pushes.enqueue(client, this.ownMessagePosition ?? position, from, to);
+        pushes.enqueue(client, "after", from, to);
         continue;
       }
       if (otherFrom < 0) {
         otherFrom = this.#message.write(typeByte(client.protocol), head);
         otherTo = pushes.length;
       }
-      pushes.enqueue(client, this.ownMessagePosition ?? position, otherFrom, otherTo);
+      pushes.enqueue(client, "after", otherFrom, otherTo);
     }
     return subscribers.size;
   }

@@ -92,11 +92,6 @@ export class Pushes {
     this.#replyAt = replyAt;
   }
 
-  /** Returns the position of a push that arose when the arena had `replyBytes` bytes. */
-  positionAt(replyBytes: number): PushPosition {
-    return replyBytes > this.#replyAt ? "after" : "before";
-  }
-
   /** Call when a part of the reply was sent. Further pushes must follow the bytes written so far. */
   onReplyPartlySent(): void {
     this.#replyAt = this.replies.length;

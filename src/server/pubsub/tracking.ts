@@ -218,17 +218,13 @@ export class KeyTracking implements Tracking, KeyListener {
     this.#changes = [];
   }
 
-  #remember({ id: client, tracking, scriptKeys }: ClientConnection, row: number): void {
+  #remember({ id: client, tracking }: ClientConnection, row: number): void {
     const { table, args } = this.parts;
     if (tracking === undefined || (table.flags[row]! & flagBit.readonly) === 0) return;
     if (table.rows[row]!.command.runs !== undefined) return; // its inner commands have recorded their keys
     const { scope, hasCaching } = tracking;
     if (scope === "broadcast" || (scope === "optin" && !hasCaching) || (scope === "optout" && hasCaching))
       return;
-    if (scriptKeys !== undefined) {
-      for (const key of scriptKeys) this.#table.remember(key, client);
-      return;
-    }
     if ((table.flags[row]! & flagBit.pubsub) !== 0 || !findKeys(table, row, args, this.#keyPositions)) return;
     for (let n = 0; n < this.#keyPositions.count; n++)
       this.#table.remember(args.latin1(this.#keyPositions.position(n)), client);

@@ -237,7 +237,7 @@ export class Changes {
       return;
     this.handleEvents();
     const bytes = key instanceof Uint8Array ? key : this.memory.copy(key);
-    this.listener({ kind, database, slot: this.memory.slot, key: bytes, replyOffset: undefined });
+    this.listener({ kind, database, slot: this.memory.slot, key: bytes });
   }
 
   #propagateRemoval(event: EngineEvent): void {

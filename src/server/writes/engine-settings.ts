@@ -1,5 +1,4 @@
-// Copies `compat-version`, size limits and the defaults of filters from the configuration to the engine's
-// state block.
+// Copies size limits and the defaults of filters from the configuration to the engine's state block.
 import * as abi from "../../../assembly/abi.ts";
 import type { Memory } from "../../engine/memory.ts";
 import type { Config } from "../../config/config.ts";
@@ -31,7 +30,6 @@ const STATE_OFFSETS = [
 const INT_MAX = 0x7fffffff;
 
 export function watchEngineSettings(config: Config, memory: Memory): void {
-  config.watch("compat-version", (version) => memory.setU32(abi.STATE_COMPAT_8, version === "8" ? 1 : 0));
   config.watch("cluster-pinned-databases", (isOn) => memory.setU32(abi.STATE_PINS_DATABASES, isOn ? 1 : 0));
   config.watch("proto-max-bulk-len", (bytes) =>
     memory.setU32(abi.STATE_STRING_MAX, Math.min(bytes, abi.LARGEST_STRING)),

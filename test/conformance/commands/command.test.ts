@@ -57,7 +57,7 @@ function ask(table: CommandTable, protocol: 2 | 3, ...words: string[]): Value {
 function run(table: CommandTable, args: TextArgs, reply: Reply): void {
   let id = commandTable.lookup(args.bytes(0), 0, args.bytes(0).length);
   if (args.count > 1) id = commandTable.lookup(args.bytes(1), 0, args.bytes(1).length, id);
-  if (id === UNKNOWN) throw notFound(commandTable, args, "7.0");
+  if (id === UNKNOWN) throw notFound(commandTable, args);
   if (!commandTable.acceptsCount(id, args.count)) throw wrongArity(commandTable, id);
   const handler = commandTable.rows[id]!.command.run as unknown as (
     ...given: [{ server: Pick<Server, "clusterEnabled" | "table"> }, TextArgs, Reply]

@@ -40,7 +40,7 @@ const requests: readonly (readonly string[])[] = [
 test.each(requests.map((words) => [words]))("%j", async (words) => {
   const args = { count: words.length, bytes: (index: number) => Buffer.from(words[index] ?? "", "latin1") };
   const arena = new TextArena();
-  new Reply(arena).error(notFound(commandTable, args, "7.0"));
+  new Reply(arena).error(notFound(commandTable, args));
   const { raw } = await redis.reply(...words.map((_, i) => args.bytes(i)));
   expect(Buffer.from(arena.bytes.subarray(0, arena.end)).toString("latin1")).toBe(raw.toString("latin1"));
 });

@@ -31,7 +31,6 @@ const engine = new InProcess({ limitBytes: 48 * 2 ** 20, shortcuts: true });
 const { keys, memory, rdb } = engine;
 const checks = memory.wasm as typeof memory.wasm & Checks;
 watchEngineSettings(new Config(), memory);
-memory.setU32(abi.STATE_COMPAT_8, 1);
 
 const call = (...args: Argument[]): Plain => plain(engine.run(...args).reply.value);
 

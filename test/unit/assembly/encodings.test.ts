@@ -1,4 +1,4 @@
-// Tests the encodings of small sets and lists in both compat versions, from both sides of each threshold.
+// Tests the encodings of small sets and lists, from both sides of each threshold.
 import { describe, expect, test } from "bun:test";
 import * as abi from "../../../assembly/abi.ts";
 import { RDB_TYPE_SET } from "../../../assembly/rdb/format.ts";
@@ -6,11 +6,10 @@ import { InProcess } from "../../support/engine/inprocess.ts";
 import { seeded } from "../../support/random.ts";
 import { type Argument, plain } from "../../support/resp.ts";
 
-/** An engine with the default limits, under compat-version 8. */
+/** An engine with the default limits. */
 class Space extends InProcess {
   constructor() {
     super();
-    this.memory.setU32(abi.STATE_COMPAT_8, 1);
     this.memory.setU32(abi.STATE_SET_MAX_INTSET, 512);
     this.memory.setU32(abi.STATE_SET_MAX_ENTRIES, 128);
     this.memory.setU32(abi.STATE_SET_MAX_VALUE, 64);
@@ -57,8 +56,6 @@ describe("a set", () => {
       expect([key, space.encoding(key)]).toEqual([key, encoding]);
       expect(space.result("SORT", key, "ALPHA")).toEqual(members.toSorted());
     }
-    space.memory.setU32(abi.STATE_COMPAT_8, 0);
-    expect(space.encoding()).toBe(encoding === "intset" ? "intset" : "hashtable");
   });
 
   test.each([
@@ -135,8 +132,6 @@ describe("a list", () => {
       expect(space.encoding("copy")).toBe(space.encoding());
       expect(space.encoding("restored")).toBe("listpack");
     }
-    space.memory.setU32(abi.STATE_COMPAT_8, 0);
-    expect(space.encoding()).toBe("quicklist");
   });
 
   test("stores a large element in a node of its own", () => {
@@ -150,24 +145,20 @@ describe("a list", () => {
   });
 });
 
-test("a set listpack has hashtable statistics only under compat-version 7.0", () => {
+test("a set listpack has no hashtable statistics", () => {
   const space = new Space();
   space.must("SADD", "k", ...strings(20));
   expect(space.keys.inspection.valueShape(Buffer.from("k"))).toBeUndefined();
-  space.memory.setU32(abi.STATE_COMPAT_8, 0);
-  expect(space.keys.inspection.valueShape(Buffer.from("k"))).toMatchObject({ tables: 1, elements: 20 });
 });
 
 test.each([
   ["listpack", strings(128)],
   ["hashtable", strings(129)],
   ["hashtable", [...strings(100), "x".repeat(65)]],
-])("under compat-version 7.0, a union of overlapping sets is stored as a %s", (encoding, members) => {
+])("a union of overlapping sets is stored as a %s", (encoding, members) => {
   const space = new Space();
-  space.memory.setU32(abi.STATE_COMPAT_8, 0);
   space.must("SADD", "a", ...members.slice(0, 90));
   space.must("SADD", "b", ...members.slice(10));
   expect(space.result("SUNIONSTORE", "k", "a", "b")).toBe(members.length);
-  space.memory.setU32(abi.STATE_COMPAT_8, 1);
   expect(space.encoding()).toBe(encoding);
 });

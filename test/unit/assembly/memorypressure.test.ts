@@ -129,7 +129,6 @@ class EnginePair {
     this.unlimited = new InProcess({ protocol });
     this.#pressure = new MemoryPressure(this.limited.memory, random);
     for (const at of LIMITS.values()) this.#limit(at, 64);
-    this.#limit(abi.STATE_COMPAT_8, random.below(2));
     for (const eventClass of Object.values(EVENT_CLASSES))
       this.limited.memory.enableEvents(eventClass, random.chance(0.5));
   }

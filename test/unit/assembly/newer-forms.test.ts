@@ -10,10 +10,9 @@ const call = (engine: InProcess, ...args: Argument[]): Plain => plain(engine.run
 const ask = (engine: InProcess, line: string): Plain => call(engine, ...line.split(" "));
 const FAR_MS = 4e12;
 
-test.each([0, 1])("LMOVEM and its records move what a model does, STATE_COMPAT_8 %d", (isCompat8) =>
+test("LMOVEM and its records move what a model does", () =>
   seeded((random) => {
     const [master, replica] = [new InProcess(), new InProcess()];
-    master.memory.setU32(abi.STATE_COMPAT_8, isCompat8);
     master.memory.setU32(abi.STATE_LIST_MAX_LISTPACK_SIZE, 5);
     master.memory.setU32(abi.STATE_LIST_COMPRESS_DEPTH, 1);
     const write = (...args: Argument[]): Plain => {

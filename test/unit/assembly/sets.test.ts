@@ -105,7 +105,6 @@ test("commands on several sets match a Set model", async () => {
       random.weighted<void>([
         [1, () => space.memory.setU32(abi.STATE_SET_MAX_INTSET, random.pick([0, 1, 8, 512]))],
         [1, () => limitListpacks(space, random.pick([0, 1, 8, 128]), random.pick([1, 64, 400]))],
-        [1, () => space.memory.setU32(abi.STATE_COMPAT_8, random.below(2))],
         [1, () => {
           if (own.size === 0 || first === to) return;
           space.keys.rename(bytesOf(first!), bytesOf(to!));

@@ -40,7 +40,6 @@ class Model {
   #read = 0;
 
   constructor(private readonly random: Random) {
-    this.master.memory.setU32(abi.STATE_COMPAT_8, 1);
     this.master.memory.setU32(abi.STATE_STREAM_MAX_ENTRIES, 7);
     this.replica.memory.setU32(abi.STATE_STREAM_MAX_ENTRIES, 20);
     this.#run("XGROUP", "CREATE", "s", "g", 0, "MKSTREAM");
@@ -207,7 +206,6 @@ test("a stream is saved as the oldest type that contains what clients can see", 
   expect(formatAfter("XGROUP CREATECONSUMER s g idle")).toEqual([19, 10]);
   expect(formatAfter("XNACK s g FAIL IDS 1 2")).toEqual([27, 14]);
   expect(formatAfter("XACK s g 2")).toEqual([19, 10]);
-  engine.memory.setU32(abi.STATE_COMPAT_8, 1);
   expect(formatAfter("XLEN s")).toEqual([21, 11]);
 });
 

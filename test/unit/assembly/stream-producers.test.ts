@@ -17,7 +17,6 @@ const dump = ({ rdb }: InProcess, version = 14): Buffer =>
 
 function newEngine(isReplica = false): InProcess {
   const engine = new InProcess();
-  engine.memory.setU32(abi.STATE_COMPAT_8, 1);
   if (isReplica) engine.memory.setU32(abi.STATE_KEEP_EXPIRED, abi.EXPIRED_ALIVE);
   return engine;
 }

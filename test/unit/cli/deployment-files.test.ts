@@ -61,7 +61,6 @@ test("the systemd unit runs a folder of slotmesh init, with its port and further
     memoryLimitBytes: 2 ** 33,
   });
   expect([config.text("bind"), ports[0], proxyPort, tls?.hasCertificate]).toEqual(["b", 7100, 6379, true]);
-  expect(config.compatVersion).toBe("8");
   expect(peers).toEqual(["a", "b", "c"].map((host) => ({ host, port: 7100 })));
 });
 
@@ -72,7 +71,6 @@ test("the Secret of slotmesh init configures the pods, and its certificate has t
   const fields = { "metadata.name": "slotmesh-7", "metadata.namespace": "shop", "status.podIP": "10.0.0.11" };
   const { config, peers } = plan(podContainer(fields, { slotmesh: secret }));
   expect(config.value("cluster-preferred-endpoint-type")).toBe("hostname");
-  expect(config.compatVersion).toBe("8");
   const certificate = new X509Certificate(secret["node.crt"]!);
   for (const name of [config.text("cluster-announce-hostname"), "slotmesh", "slotmesh-proxy.shop.svc"])
     expect(certificate.checkHost(name)).toBeDefined();
@@ -89,7 +87,6 @@ test("each Compose service binds its own name, lists all services and publishes 
     expect([config.text("bind"), service.hostname]).toEqual([service.name, service.name]);
     expect(peers).toEqual(services.map(({ name }) => ({ host: name, port: ports[0]! })));
     expect(proxyPort).toBe(service.publishedPort);
-    expect(config.compatVersion).toBe("8");
     expect(service.healthCheck.at(-1)).toEndWith(`:${httpPort}/ready`);
   }
 });

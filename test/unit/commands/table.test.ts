@@ -172,10 +172,10 @@ test("findKeys handles a request with 1000 keys", () => {
   expect(found.flags(999)).toEqual(["OW", "update"]);
 });
 
-const errorText = (...words: string[]): string => notFound(table, new TextArgs(words), "7.0").message;
+const errorText = (...words: string[]): string => notFound(table, new TextArgs(words)).message;
 
 test("errors for unknown commands and wrong arity quote the request", () => {
-  expect(errorText("foo")).toBe("ERR unknown command 'foo', with args beginning with: ");
+  expect(errorText("foo")).toBe("ERR unknown command 'foo'");
   expect(errorText("Foo", "a", "b")).toBe("ERR unknown command 'Foo', with args beginning with: 'a' 'b' ");
   expect(errorText("Client", "Foo", "b")).toBe("ERR unknown subcommand 'Foo'. Try CLIENT HELP.");
   expect(wrongArity(table, id("client|kill")).message).toBe(

@@ -27,9 +27,8 @@ function listpackOf(bodies: readonly (readonly number[])[]): number[] {
   return [elements.length + 7, 0, 0, 0, bodies.length, 0, ...elements, 255];
 }
 
-function createEngine(isCompat8 = true): Engine {
+function createEngine(): Engine {
   const engine = new Engine();
-  engine.memory.setU32(abi.STATE_COMPAT_8, Number(isCompat8));
   engine.memory.setU32(abi.STATE_SET_MAX_INTSET, 512);
   engine.memory.setU32(abi.STATE_SET_MAX_ENTRIES, 128);
   engine.memory.setU32(abi.STATE_SET_MAX_VALUE, 64);
@@ -79,8 +78,8 @@ test("the element count in a listpack's header must be right or unknown", () => 
   }
 });
 
-test.each([true, false])("a set listpack gets the encoding of its members (Redis 8: %p)", (isCompat8) => {
-  const engine = createEngine(isCompat8);
+test("a set listpack gets the encoding of its members", () => {
+  const engine = createEngine();
   const sets = [
     names(128),
     names(129),
@@ -88,7 +87,6 @@ test.each([true, false])("a set listpack gets the encoding of its members (Redis
     ["a", "x".repeat(65)],
     ["a", "9", "1", "1000"],
   ];
-  if (!isCompat8) sets.push(["9", "1"], ["9", "1", "a"]);
   for (const members of sets) {
     const [byMember, asListpack] = setForms(members).map((form) => {
       expect(restore(engine, form)).toBe("OK");

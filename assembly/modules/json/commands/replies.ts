@@ -11,7 +11,7 @@ import {
   replyInteger,
   replyMap,
   replyNull,
-  replyShortDouble,
+  replyDouble,
   replySimple,
 } from "../../../wire/reply";
 import { replyJson } from "../text/reply";
@@ -65,7 +65,7 @@ export function replyCount(_request: Request, cell: Cell): i32 {
 
 export function replyNumber(document: Document, cell: Cell): void {
   if (Cells.isInteger(cell) && !isUnsigned(document, cell)) replyInteger(integerOf(document, cell));
-  else replyShortDouble(doubleOf(document, cell));
+  else replyDouble(doubleOf(document, cell));
 }
 
 export function replyString(document: Document, cell: Cell): i32 {

@@ -1,5 +1,5 @@
 // Parses the times, values and policies of the commands that write samples.
-import { STATE_COMMAND_MS } from "../../../abi";
+import { STATE_NOW_MS } from "../../../abi";
 import { parsedDouble, readDouble } from "../../../base/double";
 import { parse, parsedInteger } from "../../../base/integers";
 import { Args, isWord } from "../../../wire/args";
@@ -20,7 +20,7 @@ export function isNow(index: u32): bool {
 }
 
 export function now(): u64 {
-  return <u64>load<f64>(STATE_COMMAND_MS);
+  return <u64>load<f64>(STATE_NOW_MS);
 }
 
 /** Returns INVALID_TIME unless the argument is an integer that is not negative. */

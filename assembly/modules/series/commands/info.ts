@@ -13,7 +13,7 @@ import {
   replyInteger,
   replyMap,
   replyNull,
-  replyShortDouble,
+  replyDouble,
   replySimple,
 } from "../../../wire/reply";
 import { latestOf } from "../compaction";
@@ -83,7 +83,7 @@ export function tsInfo(): i32 {
   replyLinks(series);
   replyField("ignoreMaxTimeDiff", series.ignoredTime);
   replySimple("ignoreMaxValDiff");
-  replyShortDouble(series.ignoredValue);
+  replyDouble(series.ignoredValue);
   if (!isDebug) return 0;
   replySimple("keySelfName");
   replyText(series.head.key());
@@ -163,5 +163,5 @@ function replyChunk(firstTime: i64, lastTime: i64, count: u32, bytes: u32): void
   replyField("samples", count);
   replyField("size", bytes);
   replySimple("bytesPerSample");
-  replyShortDouble(count == 0 ? 0 : <f64>bytes / count);
+  replyDouble(count == 0 ? 0 : <f64>bytes / count);
 }

@@ -11,7 +11,7 @@ import { allocBuffer } from "../../../heap/buffers";
 import { free } from "../../../heap/heap";
 import { noteChange, recordOf } from "../../../kinds/extended";
 import { Args } from "../../../wire/args";
-import { MAX_LINE_BYTES, Reply, replyArray, replyInteger, replyShortDouble } from "../../../wire/reply";
+import { MAX_LINE_BYTES, Reply, replyArray, replyInteger, replyDouble } from "../../../wire/reply";
 import { findForRead } from "../../request";
 import { Digest } from "../digest";
 import { fractionBelow, trimmedMean, valueAt } from "../estimates";
@@ -147,13 +147,13 @@ function needsCentroids(digest: Digest, query: Query): bool {
 }
 
 function replyEstimates(digest: Digest, query: Query): void {
-  if (query == Query.TrimmedMean) return replyShortDouble(trimmedMean(digest, numberAt(2), numberAt(3)));
+  if (query == Query.TrimmedMean) return replyDouble(trimmedMean(digest, numberAt(2), numberAt(3)));
   replyArray(Args.count() - 2);
   for (let i: u32 = 2; i < Args.count(); i++) {
     const number = numberAt(i);
     if (repliesRanks(query)) replyInteger(<i64>rankOf(digest, number, query == Query.ReverseRank));
-    else if (takesRanks(query)) replyShortDouble(valueOfRank(digest, number, query == Query.ByReverseRank));
-    else replyShortDouble(query == Query.Cdf ? fractionBelow(digest, number) : valueAt(digest, number));
+    else if (takesRanks(query)) replyDouble(valueOfRank(digest, number, query == Query.ByReverseRank));
+    else replyDouble(query == Query.Cdf ? fractionBelow(digest, number) : valueAt(digest, number));
   }
 }
 

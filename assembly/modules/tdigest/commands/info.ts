@@ -6,7 +6,7 @@ import {
   Reply,
   replyInteger,
   replyMap,
-  replyShortDouble,
+  replyDouble,
   replySimple,
 } from "../../../wire/reply";
 import { findForRead } from "../../request";
@@ -34,7 +34,7 @@ function replyExtreme(isMaximum: bool): i32 {
   if (!isDigest(entry)) return refuseKey(entry);
   const digest = recordOf<Digest>(entry);
   const extreme = isMaximum ? digest.maximum : digest.minimum;
-  replyShortDouble(digest.weight == 0 ? NaN : extreme);
+  replyDouble(digest.weight == 0 ? NaN : extreme);
   return 0;
 }
 

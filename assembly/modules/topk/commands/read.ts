@@ -14,7 +14,7 @@ import {
   replyBulk,
   replyInteger,
   replyMap,
-  replyShortDouble,
+  replyDouble,
   replySimple,
 } from "../../../wire/reply";
 import { findForRead } from "../../request";
@@ -111,6 +111,6 @@ export function topkInfo(): i32 {
   replySimple("depth");
   replyInteger(sketch.depth);
   replySimple("decay");
-  replyShortDouble(sketch.decay);
+  replyDouble(sketch.decay);
   return 0;
 }

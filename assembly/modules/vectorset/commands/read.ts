@@ -14,7 +14,7 @@ import {
   replyInteger,
   replyMap,
   replyNullArray,
-  replyShortDouble,
+  replyDouble,
   replySimple,
 } from "../../../wire/reply";
 import { levelsOf, neighbourAt, neighbourCount } from "../neighbours";
@@ -111,7 +111,7 @@ function replyVector(set: VectorSet, id: u32): i32 {
   if (!Reply.reserve((1 + set.dimensions) * MAX_LINE_BYTES) || !RequestVector.copyElement(set, id, 0))
     return REFUSED_OUT_OF_MEMORY;
   replyArray(set.dimensions);
-  for (let i: u32 = 0; i < set.dimensions; i++) replyShortDouble(load<f32>(RequestVector.floats + (i << 2)));
+  for (let i: u32 = 0; i < set.dimensions; i++) replyDouble(load<f32>(RequestVector.floats + (i << 2)));
   return 0;
 }
 
@@ -121,8 +121,8 @@ function replyRawVector(set: VectorSet, id: u32): i32 {
   replyArray(hasRange ? 4 : 3);
   replySimple(quantizationName(set.quantization));
   replyBulk(set.vectorAt(id), set.rawBytes());
-  replyShortDouble(set.element(id).norm);
-  if (hasRange) replyShortDouble(set.rangeAt(id));
+  replyDouble(set.element(id).norm);
+  if (hasRange) replyDouble(set.rangeAt(id));
   return 0;
 }
 
@@ -152,7 +152,7 @@ function replyLinks(set: VectorSet, node: u32, level: u32, hasScores: bool): boo
     const distance = distanceBetween(metric, set.vectorAt(node), set.vectorAt(other), set.vectorBytes());
     // Redis rounds this score to 32 bits, unlike that of VSIM.
     const score: f32 = 1 - set.dissimilarity(distance);
-    replyShortDouble(score);
+    replyDouble(score);
   }
   return true;
 }

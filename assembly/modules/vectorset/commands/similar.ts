@@ -6,7 +6,7 @@ import { Candidates } from "../../../heap/queue";
 import { VECTOR_NO_MEMORY, VECTOR_OVERDUE } from "../../../vector/query";
 import { Args, isWord } from "../../../wire/args";
 import { Cause, Refusal, refuse } from "../../../wire/refusal";
-import { replyArray, replyMap, replyShortDouble } from "../../../wire/reply";
+import { replyArray, replyMap, replyDouble } from "../../../wire/reply";
 import {
   FILTER_OUT_OF_MEMORY,
   FILTER_TOO_LARGE,
@@ -117,7 +117,7 @@ function replyNearest(search: NearestSearch, flags: i32): i32 {
     if (!replyItem(element.name)) return REFUSED_OUT_OF_MEMORY;
     if (isMap && flags == (WITH_SCORES | WITH_ATTRIBUTES)) replyArray(2);
     if (flags & WITH_SCORES)
-      replyShortDouble(1 - <f64>set.dissimilarity(Candidates.distance(search.result(i))));
+      replyDouble(1 - <f64>set.dissimilarity(Candidates.distance(search.result(i))));
     if (flags & WITH_ATTRIBUTES && !replyItem(element.attributes)) return REFUSED_OUT_OF_MEMORY;
   }
   return 0;

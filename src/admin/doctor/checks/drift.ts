@@ -22,7 +22,6 @@ const RISKS: { readonly [N in Name]?: readonly [severity: Severity, consequence:
   "min-replicas-to-write": ["warning", "A failover changes when writes are refused."],
   "proto-max-bulk-len": ["warning", "A node can reject a value that another node has accepted."],
   "notify-keyspace-events": ["warning", "A failover changes which events subscribers receive."],
-  "compat-version": ["warning", "A failover changes the replies to some commands."],
   "tls-replication": ["warning", "A replica may be unable to connect after a failover."],
 };
 

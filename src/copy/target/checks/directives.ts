@@ -44,8 +44,7 @@ function canonicalText(name: Name, words: readonly string[] | undefined): string
 export async function directiveWarnings(dir: string, target: Deployment): Promise<string[]> {
   const directives = readDirectives(dir);
   if (directives === undefined) return [];
-  // The default of compat-version changes replies too.
-  const names = new Set(["compat-version", ...Object.keys(directives)].map(findDirective));
+  const names = new Set(Object.keys(directives).map(findDirective));
   return await withMasters(target, async (masters) => {
     const warnings: string[] = [];
     for (const name of names) {

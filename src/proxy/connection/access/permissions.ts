@@ -44,7 +44,7 @@ export function refusalOf(client: Requester, id: number, args: Args): ReplyError
   if (id === UNKNOWN) return LEARNED_COMMAND_DENIED;
   const row = commandTable.rows[id]!;
   const denial = permissions.denial(client.user, client.profile.database, id, args);
-  if (denial !== undefined) return requestDenied(denial, row);
+  if (denial !== undefined) return requestDenied(denial, row, client.user.name);
   const { findKeys, equivalents } = row.command;
   if (equivalents !== undefined && !canUseAllKeys(client, wrappedRow(commandTable, row, args) ?? row))
     return UNNAMED_KEYS_DENIED;

@@ -8,7 +8,7 @@
 // A script that cannot be suspended (inside EXEC, for example) fails after twice the threshold instead,
 // unless it has written.
 import type { RunningFunction } from "../../../commands/scripts.ts";
-import { keyTimeMs, soon, steadyMs } from "../../../io/clock.ts";
+import { soon, steadyMs } from "../../../io/clock.ts";
 import {
   busyWith,
   NOT_BUSY,
@@ -74,7 +74,7 @@ export class LongScripts {
   checkProgress(canSuspend: boolean): Verdict {
     if (this.#isKilled) return KILLED;
     const now = steadyMs();
-    this.#advanceClocks(now);
+    this.#advanceTime(now);
     if (now < this.#sliceEndMs) return "continue";
     if (canSuspend && this.#client?.transaction === undefined && this.#client?.isMaster === false)
       return "suspended";
@@ -85,12 +85,9 @@ export class LongScripts {
     return now > deadlineAtMs && !this.#calls.hasWritten ? TOO_LONG : "continue";
   }
 
-  /** Redis 7.0 computes TTLs from the real time. Redis 8 freezes them, and freezes TIME until the script is busy. */
-  #advanceClocks(now: number): void {
-    const { config, memory } = this.parts;
-    if (this.#client === undefined) return;
-    if (config.compatVersion === "7.0") memory.commandMs = keyTimeMs();
-    else if (now - this.#startMs >= Math.min(this.#thresholdMs, MAX_CONSTANT_TIME_MS))
+  /** TIME is constant until the script is busy. */
+  #advanceTime(now: number): void {
+    if (this.#client !== undefined && now - this.#startMs >= Math.min(this.#thresholdMs, MAX_CONSTANT_TIME_MS))
       this.#client.scriptTimeUs = undefined;
   }
 
@@ -116,7 +113,7 @@ export class LongScripts {
     frame.begin();
     const { nowMs: realNowMs } = memory;
     memory.nowMs = this.#frozenMs;
-    this.#advanceClocks(memory.steadyMs);
+    this.#advanceTime(memory.steadyMs);
     this.#sliceEndMs = memory.steadyMs + SLICE_MS;
     const isFinished = runSlice();
     memory.nowMs = realNowMs;

@@ -103,7 +103,7 @@ export class PartialCalls {
         ? [undefined]
         : [];
     try {
-      if (row.fullName === "scan") return [readOptions(args, config.compatVersion).patternAt];
+      if (row.fullName === "scan") return [readOptions(args).patternAt];
       if (!isSort(row)) return [row.fullName === "keys" ? 1 : undefined];
       const indexes: number[] = [];
       readSort(args, row.command.flags.includes("write"), (_, index) => indexes.push(index));

@@ -6,13 +6,11 @@ import { copyArguments } from "../../../commands/blocking.ts";
 import type { Context } from "../../../commands/context.ts";
 import type { ScriptForm, Scripting, RunningFunction } from "../../../commands/scripts.ts";
 import { UNKNOWN } from "../../../commands/table.ts";
-import type { Args } from "../../../engine/args.ts";
 import { readModule } from "../../../engine/wasm-files.ts";
 import { digest } from "../../../io/hash.ts";
 import { cpuSeconds } from "../../../io/process.ts";
 import type { PropagationTarget } from "../../../log/mutation-log.ts";
 import { SCRIPT_ERROR_MARK } from "../../../resp/bound-connection.ts";
-import type { CompatVersion } from "../../../resp/compatibility.ts";
 import { NO_SCRIPT, ReplyError } from "../../../resp/errors.ts";
 import { ScriptEngine } from "../../../scripting/engine.ts";
 import type { RuntimeParts } from "../../../scripting/runtime.ts";
@@ -89,8 +87,6 @@ export class NodeScripting implements Scripting, ScriptHost {
   /** Readers of the log that the script has excluded with `redis.set_repl`. */
   #excludedReaders: readonly PropagationTarget[] = [];
   allowsAll = false;
-  /** A copy of the directive, which every script reads. */
-  compatVersion: CompatVersion = "7.0";
   #protocol: 2 | 3 = 2;
   #writeLimitBytes = 0;
   #isOverWriteLimit = false;
@@ -117,7 +113,6 @@ export class NodeScripting implements Scripting, ScriptHost {
     };
     this.#engine = new ScriptEngine(this.runtime);
     this.#engine.onEvicted = () => void stats.totals.evictedScripts++;
-    config.watch("compat-version", () => (this.compatVersion = config.compatVersion));
     config.watch("lua-write-limit", () => (this.#writeLimitBytes = config.number("lua-write-limit")));
   }
 
@@ -228,8 +223,6 @@ export class NodeScripting implements Scripting, ScriptHost {
     calls.declareKeys(client, KEYS_AT, keyCount);
     const replyAt = replies.length;
     const { writtenBytes } = client;
-    if (client.tracking !== undefined && this.parts.config.compatVersion === "7.0")
-      client.scriptKeys = declaredKeys(args, keyCount);
     this.#marksError = client.boundDatabase !== 0 && !client.isExecuting;
     calls.begin(client, client.isMaster ? 0 : this.#writeLimitBytes);
     changes.deferUnit();
@@ -238,7 +231,6 @@ export class NodeScripting implements Scripting, ScriptHost {
     const stop = engine.run(code, KEYS_AT, keyCount);
     this.#endSlice(stop);
     if (stop === SUSPENDED) return this.#suspend(client, engine, code.name);
-    client.scriptKeys = undefined;
     const failure = stop ?? this.#reply(engine);
     if (failure === undefined) return;
     replies.truncate(client.writtenBytes === writtenBytes ? replyAt : 0);
@@ -306,7 +298,6 @@ export class NodeScripting implements Scripting, ScriptHost {
     changes.endUnit();
     frame.flushLog();
     client.recordLogOffsets(this.parts.logs);
-    client.scriptKeys = undefined;
     // In both states, the reply barrier no longer waits for replicas.
     if (longScripts.wasDemotedAfterWrite || (this.hasPartialWrites && conditions.areKeysUnavailable.value))
       clients.closeRecipientsOfUnit("its output reveals the writes of a script, which may be lost");
@@ -363,7 +354,7 @@ export class NodeScripting implements Scripting, ScriptHost {
     const { acl, args, table } = this.parts;
     const id = table.resolveArgs(args);
     if (id === UNKNOWN) return "unknownCommand";
-    if (this.parts.config.compatVersion === "8" && !table.acceptsCount(id, args.count)) return "wrongArity";
+    if (!table.acceptsCount(id, args.count)) return "wrongArity";
     const { user, database } = this.calls.client!;
     return acl.permissions.denial(user, database, id, args) === undefined ? "allowed" : "denied";
   }
@@ -389,10 +380,6 @@ export class NodeScripting implements Scripting, ScriptHost {
   sha1(bytes: Uint8Array): string {
     return digest("sha1", bytes);
   }
-}
-
-function declaredKeys(args: Args, count: number): string[] {
-  return Array.from({ length: count }, (_, i) => args.latin1(KEYS_AT + i));
 }
 
 function formatFailure(name: string, { text, location }: ScriptFailure): string {

@@ -1,18 +1,32 @@
 // The Memory section of INFO.
 import type { MemoryStats } from "../../../commands/administration.ts";
-import type { Config } from "../../../config/config.ts";
+import type { SlotMigrations } from "../../../commands/migration.ts";
 import { type Field, humanBytes } from "../../../resp/info-fields.ts";
 import type { NodeFunctions } from "../../execution/scripting/functions.ts";
 import { ratio } from "../info.ts";
+import type { Parts } from "../parts.ts";
+
+/** Memory that slotmesh never uses: jemalloc's, values that replies refer to, and second buffers or tables. */
+const ABSENT_MEMORY = [
+  "allocator_muzzy",
+  "mem_clients_normal_shared",
+  "mem_clients_normal_unshared",
+  "mem_cluster_slot_migration_input_buffer",
+  "mem_cluster_slot_migration_input_buffer_peak",
+  "mem_overhead_db_hashtable_rehashing",
+];
 
 const percent = (part: number, whole: number): string =>
   `${(whole === 0 ? 0 : (part / whole) * 100).toFixed(2)}%`;
 
-export function memoryFields(
-  memory: MemoryStats,
-  config: Config,
-  functions: NodeFunctions,
-): readonly Field[] {
+interface MemoryParts extends Parts<"config" | "stats"> {
+  readonly functions: NodeFunctions;
+  readonly slotMigrations: Pick<SlotMigrations, "jobs">;
+}
+
+export function memoryFields(memory: MemoryStats, parts: MemoryParts): readonly Field[] {
+  const { config, functions, slotMigrations, stats } = parts;
+  const running = slotMigrations.jobs.filter(({ endedAtMs }) => endedAtMs === undefined);
   const { codeBytes, functionCount, libraryCount } = functions.catalogue;
   const { used, scripts, startup, resident } = memory;
   const peak = Math.max(memory.peak, used);
@@ -77,5 +91,9 @@ export function memoryFields(
     ["memory_headroom", memory.headroom],
     ["js_heap_used", memory.jsHeap.liveBytes],
     ["js_heap_total", memory.jsHeap.totalBytes],
+    ["used_memory_peak_time", Math.floor(stats.peakMemoryAtMs / 1000)],
+    ["mem_replica_full_sync_buffer", memory.fullSyncBuffer],
+    ["mem_cluster_slot_migration_output_buffer", running.reduce((sum, job) => sum + job.backlogBytes, 0)],
+    ...ABSENT_MEMORY.map((name): Field => [name, 0]),
   ];
 }

@@ -6,15 +6,21 @@ import type { Sections } from "../info.ts";
 import type { Parts } from "../parts.ts";
 import { PINNED_DATABASES_FIELD } from "../../../engine/pinned-slots.ts";
 
-type PeerParts = Parts<
-  "config" | "clients" | "blockedClients" | "tracking" | "replication" | "cluster" | "sentinel"
-> & { readonly hold: { readonly isOutdated: boolean } | undefined };
+interface PeerParts extends Parts<
+  "blockedClients" | "blocking" | "clients" | "cluster" | "config" | "pubsub" | "replication" | "sentinel" | "tracking"
+> {
+  readonly hold: { readonly isOutdated: boolean } | undefined;
+  readonly transactions: {
+    readonly watchedKeyCount: number;
+    readonly watches: { readonly clientCount: number };
+  };
+}
 
 export function peerSections(parts: PeerParts): Sections<"Clients" | "Replication" | "Cluster" | "Sentinel"> {
   const { cluster, config, replication, sentinel } = parts;
   return {
     Clients: () => clientFields(parts),
-    Replication: (reader) => replication.fields(reader),
+    Replication: (reader) => [...replication.fields(reader), ...masterLinkFields(replication)],
     Cluster: () =>
       cluster === undefined
         ? [["cluster_enabled", 0]]
@@ -31,8 +37,9 @@ export function peerSections(parts: PeerParts): Sections<"Clients" | "Replicatio
 }
 
 function clientFields(parts: PeerParts): readonly Field[] {
-  const { blockedClients, clients, cluster, config, replication, tracking } = parts;
-  const { largestInputBytes, largestOutputBytes } = clients.checks.totals();
+  const { blockedClients, blocking, clients, cluster, config, pubsub, replication, tracking, transactions } = parts;
+  const { active, largestInputBytes, largestOutputBytes } = clients.checks.totals();
+  const { all, onDeletion } = blocking.keyCounts();
   return [
     ["connected_clients", clients.count - replication.master.replicas.length],
     ["cluster_connections", cluster?.bus.connectionCount ?? 0],
@@ -43,5 +50,25 @@ function clientFields(parts: PeerParts): readonly Field[] {
     ["blocked_clients", clients.waitingIds.size],
     ["tracking_clients", tracking.clientCount],
     ["clients_in_timeout_table", blockedClients.withTimeoutCount],
+    ["pubsub_clients", pubsub.clientCount],
+    ["watching_clients", transactions.watches.clientCount],
+    ["active_clients", active],
+    ["total_watched_keys", transactions.watchedKeyCount],
+    ["total_blocking_keys", all],
+    ["total_blocking_keys_on_nokey", onDeletion],
   ];
+}
+
+function masterLinkFields({ replica: { machine, link } }: Parts<"replica">): readonly Field[] {
+  if (machine.master === undefined) return [];
+  const fields: Field[] = [
+    ["replica_full_sync_buffer_size", machine.bufferedBytes],
+    ["replica_full_sync_buffer_peak", link.peakBufferedBytes],
+    ["master_current_sync_attempts", link.currentAttempts],
+    ["master_total_sync_attempts", link.totalAttempts],
+    ["total_disconnect_time_sec", Math.floor(link.downtimeMs(steadyMs()) / 1000)],
+  ];
+  if (link.upSinceMs !== undefined)
+    fields.push(["master_link_up_since_seconds", Math.floor((steadyMs() - link.upSinceMs) / 1000)]);
+  return fields;
 }

@@ -28,6 +28,7 @@ export function persistenceFields(parts: PersistenceParts): readonly Field[] {
     ["rdb_last_bgsave_time_sec", persistence.lastSeconds],
     ["rdb_current_bgsave_time_sec", progress?.seconds ?? -1],
     ["rdb_saves", persistence.saves],
+    ["rdb_saves_consecutive_failures", persistence.consecutiveFailures],
     ["rdb_last_cow_size", 0],
     ["rdb_last_load_keys_expired", loaded.expired],
     ["rdb_last_load_keys_loaded", loaded.keys],

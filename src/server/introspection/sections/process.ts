@@ -19,7 +19,7 @@ import { runtime } from "../../../io/runtime.ts";
 import { serviceManager } from "../../../io/service-manager.ts";
 import { commonNameFields } from "../../../io/tls/common-name.ts";
 import { expiryFields } from "../../../io/tls/expiry.ts";
-import { REDIS_VERSIONS } from "../../../resp/compatibility.ts";
+import { REDIS_VERSION } from "../../../resp/redis-version.ts";
 import type { Field } from "../../../resp/info-fields.ts";
 import type { NodeTls } from "../../connections/tls.ts";
 import type { Sections } from "../info.ts";
@@ -42,7 +42,7 @@ export function processSections(
     const { remainingMs } = shutdown;
     const zone = config.text("availability-zone");
     return [
-      ["redis_version", REDIS_VERSIONS[config.compatVersion]],
+      ["redis_version", REDIS_VERSION],
       ["slotmesh_version", VERSION],
       [LEVEL_FIELD, PROTOCOL_LEVEL],
       ["redis_git_sha1", "00000000"],
@@ -71,6 +71,7 @@ export function processSections(
       ["executable", executablePath],
       ["config_file", fromUnicode(config.file ?? "")],
       ["io_threads_active", 0],
+      ...listenerFields(config),
       ...(zone === "" ? [] : [["availability_zone", zone] as const]),
       ...expiryFields(tls.context),
       ...commonNameFields(tls.context),
@@ -80,6 +81,19 @@ export function processSections(
   };
   const modules = moduleFields(BUILT_IN_MODULES);
   return { Server: serverFields, CPU: cpuFields, Modules: () => modules };
+}
+
+/** The values are strings instead of attributes, because `bind` repeats. */
+function listenerFields(config: Config): readonly Field[] {
+  const binds = config.value("bind").map((host) => `bind=${host}`);
+  const onPort = (name: string, port: number): string =>
+    port === 0 ? "" : [`name=${name}`, ...binds, `port=${port}`].join(",");
+  const path = config.text("unixsocket");
+  return [
+    onPort("tcp", config.number("port")),
+    path === "" ? "" : `name=unix,bind=${path}`,
+    onPort("tls", config.number("tls-port")),
+  ].flatMap((text, i): Field[] => (text === "" ? [] : [[`listener${i}`, fromUnicode(text)]]));
 }
 
 function cpuFields(): readonly Field[] {

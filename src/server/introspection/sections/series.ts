@@ -47,9 +47,7 @@ export function seriesSections(
           keys,
           expires,
           avg_ttl: Math.floor(averageTtlMs),
-          ...(parts.config.compatVersion === "8" && {
-            subexpiry: parts.keys.expiry.expiringHashes(database),
-          }),
+                      subexpiry: parts.keys.expiry.expiringHashes(database),
         },
       ]),
   };

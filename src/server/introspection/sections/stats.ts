@@ -3,6 +3,7 @@ import type { Field } from "../../../resp/info-fields.ts";
 import { OPERATION_CHANNEL, OPERATIONS_FIELD } from "../../../resp/operation-channel.ts";
 import type { Stats } from "../../base/stats.ts";
 import { canRun } from "../../search/cluster/access.ts";
+import { ratio } from "../info.ts";
 import type { Parts } from "../parts.ts";
 
 interface StatsParts extends Parts<
@@ -31,10 +32,11 @@ export function resetStatistics(parts: ResetParts): void {
   slotStats.reset();
 }
 
-export function statsFields(parts: StatsParts & Parts<"table">): readonly Field[] {
+export function statsFields(parts: StatsParts & Parts<"acl" | "commandLogs" | "table">): readonly Field[] {
   const { changes, defrag, eviction, migration, pubsub, stats, tracking } = parts;
   const { lookups } = parts.keys.databases;
   const { totals } = stats;
+  const slow = parts.commandLogs.slow.totals;
   const { currentExceededMs } = eviction;
   const kilobytes = (rate: Parameters<Stats["rate"]>[0]): string => (stats.rate(rate) / 1024).toFixed(2);
   // An application's user must not be able to block the repairs and the operators.
@@ -94,5 +96,19 @@ export function statsFields(parts: StatsParts & Parts<"table">): readonly Field[
     ["io_threaded_writes_processed", 0],
     ["reply_buffer_shrinks", 0],
     ["reply_buffer_expands", 0],
+    ["expired_subkeys_active", totals.activelyExpiredFields],
+    ["expired_keys_active", totals.activelyExpiredKeys],
+    ["evicted_scripts", totals.evictedScripts],
+    ["client_query_buffer_limit_disconnections", totals.inputLimitDisconnections],
+    ["client_output_buffer_limit_disconnections", totals.outputLimitDisconnections],
+    ["eventloop_duration_cmd_sum", Math.floor(totals.batchUs)],
+    ["total_client_processing_events", totals.batches],
+    ["avg_pipeline_length_sum", totals.pipelinedRequests],
+    ["avg_pipeline_length_cnt", totals.pipelines],
+    ["avg_pipeline_length", ratio(totals.pipelinedRequests, totals.pipelines)],
+    ["slowlog_commands_count", slow.count],
+    ["slowlog_commands_time_ms_max", ratio(slow.max, 1000)],
+    ["slowlog_commands_time_ms_sum", ratio(slow.sum, 1000)],
+    ...parts.acl.denialFields(),
   ];
 }

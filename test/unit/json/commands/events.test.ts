@@ -19,8 +19,7 @@ function reset(): void {
 
 function takeEvents(): string[] {
   const events: string[] = [];
-  memory.takeEvents(({ kind, key, replyOffset }) => {
-    expect(replyOffset).toBe(0);
+  memory.takeEvents(({ kind, key }) => {
     events.push(`${EVENT_NAMES.get(kind)} ${Buffer.from(key)}`);
   });
   return events;

@@ -27,9 +27,9 @@ export interface ReplayedShard {
   readonly failedCommands: number;
 }
 
-/** `compat-version 8` keeps the active times of consumers. The source may have accepted strings of any length. */
+/** The source may have accepted strings of any length. */
 const SETTINGS =
-  "--cluster-enabled no --compat-version 8 --proto-max-bulk-len 4gb --loglevel warning --logfile log";
+  "--cluster-enabled no --proto-max-bulk-len 4gb --loglevel warning --logfile log";
 
 class FileReplay extends AofReplay {
   protected onTruncated(validBytes: number): void {
