@@ -150,7 +150,7 @@ export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
   "ts-retention-policy": "default retention of a new time series, in milliseconds; 0 keeps all samples",
   "zset-max-listpack-entries": `maximum number of members of a sorted set ${LISTPACK}`,
   "zset-max-listpack-value": `maximum size in bytes of a sorted set member ${LISTPACK}`,
-  "compat-version": "no effect: replies always follow Redis 8",
+  "compat-version": "replies always follow Redis 8; only `8` is accepted",
   "sanitize-dump-payload": "any value is accepted: RDB files and RESTORE payloads are always fully validated",
 
   "slowlog-log-slower-than": "minimum duration in microseconds of a command in the slow log; -1 = disabled",
@@ -272,7 +272,7 @@ export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
   rdbchecksum: "write a checksum to RDB files and verify it when loading",
   "rdb-del-sync-files": "delete the RDB file after a full sync if the replica has persistence disabled",
   "rdb-dialect":
-    "redis or valkey: the RDB format above version 11 for files, backups and replicas that announce no version",
+    "redis, redis7 (for Redis 7.0) or valkey: the RDB format for files, backups and replicas that announce no version",
   "rdb-key-save-delay": "delay in microseconds per key during a background save, for tests",
   "key-load-delay": "loading cannot be slowed down for tests",
   "loading-process-events-interval-bytes": "clients get replies every few milliseconds during loading",

@@ -40,6 +40,7 @@ import {
   memory,
   string,
   withSubstitute,
+  only,
 } from "./kinds.ts";
 import {
   databaseNumbers,
@@ -50,6 +51,7 @@ import {
   savePoints,
   slotCounts,
 } from "./lists.ts";
+import { NO_OTHER_VERSION } from "../resp/redis-version.ts";
 import { compactionPolicy } from "./compaction-policy.ts";
 import { PEER_DIRECTIVES } from "./peer-directives.ts";
 import { validateTitleTemplate } from "./title-template.ts";
@@ -264,7 +266,7 @@ const keyspace = {
   "zset-max-listpack-entries": count(128, 0, LONG_MAX, alias("zset-max-ziplist-entries")),
   "zset-max-listpack-value": row(memory(), "64", alias("zset-max-ziplist-value")),
   /** slotmesh only. */
-  "compat-version": row(choice("7.0", "8"), "8"),
+  "compat-version": row(only("8", NO_OTHER_VERSION), "8", HIDDEN_IGNORED),
   /** Payloads are always fully validated. */
   "sanitize-dump-payload": row(choice("no", "yes", "clients"), "no"),
 };
@@ -385,7 +387,7 @@ const persistence = {
   rdbchecksum: yes(START),
   "rdb-del-sync-files": no(),
   /** slotmesh only. */
-  "rdb-dialect": row(choice("redis", "valkey"), "redis"),
+  "rdb-dialect": row(choice("redis", "redis7", "valkey"), "redis"),
   "rdb-key-save-delay": count(0, -INT_MAX - 1, INT_MAX, { hidden: "row" }),
   "key-load-delay": count(0, -INT_MAX - 1, INT_MAX, HIDDEN_IGNORED),
   "loading-process-events-interval-bytes": count(2097152, 1024, INT_MAX, HIDDEN_IGNORED),

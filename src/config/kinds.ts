@@ -196,6 +196,17 @@ export function choice<const W extends string>(...options: readonly W[]): Kind<W
   return extendedChoice(options, []);
 }
 
+/** The only value that is left of a choice. */
+export function only<const W extends string>(value: W, refusal: string): Kind<W> {
+  return {
+    parse(words) {
+      if (single(words) !== value) throw new ConfigError(refusal);
+      return { value, text: value };
+    },
+    lines: ({ text }) => [text],
+  };
+}
+
 /** @param newer values that Redis 7.0 lacks. The error message omits them, so that it matches Redis 7.0. */
 export function extendedChoice<const W extends string>(options: readonly W[], newer: readonly W[]): Kind<W> {
   return {

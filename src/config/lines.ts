@@ -5,6 +5,7 @@ import { splitWords } from "../base/words.ts";
 import { absolute, directoryOf } from "../io/disk.ts";
 import { escapePattern } from "../io/glob.ts";
 import { fileLines } from "./file-text.ts";
+import { isGenerated, replacementOf } from "./stored-values.ts";
 
 /** One directive as written. */
 export interface Line {
@@ -126,7 +127,15 @@ export function readFileLines(
     place: `${file}:${line}`,
     isIncluded,
   });
-  return readLines(fileLines(content), locate, refuse).map((line) => withOwnDirectory(line, file));
+  return readLines(fileLines(content), locate, refuse).map((line) => withOwnDirectory(withCurrentValue(line, content), file));
+}
+
+function withCurrentValue(line: Line, content: string): Line {
+  const [name = "", value = ""] = line.words;
+  const replacement = replacementOf(name, value);
+  if (replacement === undefined || !isGenerated(content)) return line;
+  const warning = `'${line.text}' is no longer supported, and reads as '${name} ${replacement}': remove the line`;
+  return { ...line, words: [name, replacement], warning };
 }
 
 const OWN_DIRECTORY = "$CONFIG_DIR/";

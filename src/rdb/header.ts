@@ -5,8 +5,8 @@ import { quoteIfNeeded } from "../base/words.ts";
 import { RdbError, SkippableDataError, UnsupportedDataError } from "./errors.ts";
 import { otherFormatText } from "./foreign-formats.ts";
 
-/** Redis and Valkey cannot read each other's RDB versions above 11. */
-export type RdbDialect = "redis" | "valkey";
+/** Redis and Valkey cannot read each other's RDB versions above 11. Redis 7.0 (`redis7`) reads only version 10. */
+export type RdbDialect = "redis" | "redis7" | "valkey";
 
 export const RDB_HEADER_BYTES = 9;
 /** Length of the longest signature (`VALKEY`), in bytes. */

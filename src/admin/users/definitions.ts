@@ -13,8 +13,8 @@ import { aclEnvironment } from "../../config/users.ts";
 export interface Definition {
   readonly rules: UserRules;
   /**
-   * The rules as written, without passwords. `rules.describe()` cannot replace them: it regroups commands into
-   * categories, which have more members on a newer server.
+   * The rules as written, without passwords. `rules.describe()` cannot replace them: it lacks the rules
+   * that slotmesh does not know.
    */
   readonly words: readonly string[];
   /** The rules that slotmesh does not know. `rules` ignores them. */

@@ -8,6 +8,7 @@ import { updatePrivateFile } from "../../io/files/private-file.ts";
 import { Config, type KeptLines, type SavedFile, type SharedOverlay } from "../config.ts";
 import type { Name } from "../directives.ts";
 import { readSnapshot, tryRead } from "../snapshot.ts";
+import { replacementOf } from "../stored-values.ts";
 import {
   baseOf,
   type Content,
@@ -159,7 +160,8 @@ export class StoredSettings implements SharedOverlay {
   }
 
   valueOf(name: string): string {
-    return this.catalog.get(name)!.definition![0]!;
+    const value = this.catalog.get(name)!.definition![0]!;
+    return replacementOf(name, value) ?? value;
   }
 
   /** The value of an entry that has taken effect, as CONFIG GET prints it. Undefined without a valid one. */

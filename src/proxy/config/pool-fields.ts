@@ -31,7 +31,7 @@ export const DEFAULTS = {
   sentinel_auth: "",
   fan_out: false,
   refuse_partial: true,
-  compat_version: "8",
+  compat_version: "8", // accepted without effect
   stats_port: 0,
   workers: 1,
   read_from: "master",

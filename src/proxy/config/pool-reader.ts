@@ -3,6 +3,7 @@ import type { UserDefinitions } from "../../acl/users.ts";
 import { fromUnicode } from "../../base/byte-text.ts";
 import type { Address } from "../../client/address.ts";
 import { runtimeName } from "../../io/runtime.ts";
+import { NO_OTHER_VERSION } from "../../resp/redis-version.ts";
 import { DISTRIBUTIONS, MAX_TOTAL_WEIGHT } from "../routing/distribution.ts";
 import { HASH_NAMES } from "../routing/hashes.ts";
 import type { PoolFields } from "./pool-fields.ts";
@@ -45,6 +46,7 @@ export class PoolReader {
       fields.refuse("redis_user", "'redis_user' requires 'redis_auth'");
     const listen = this.#listen();
     const tls = readTls(fields);
+    if (fields.text("compat_version") !== "8") fields.refuse("compat_version", NO_OTHER_VERSION);
     return {
       name: fields.name,
       listen,

@@ -4,6 +4,7 @@ import { ALL_DATABASES } from "../../../assembly/abi.ts";
 import {
   RDB_VERSION,
   RDB_VERSION_FIELD_EXPIRY,
+  RDB_VERSION_NEWEST,
   RDB_VERSION_SHARED,
   RDB_VERSION_VALKEY,
 } from "../../../assembly/rdb/format.ts";
@@ -21,6 +22,12 @@ import type { ExecutionFrame } from "../writes/frame.ts";
 import type { BlockedKeys } from "../pubsub/blocked-keys.ts";
 import type { Router } from "../execution/router.ts";
 import type { Stage } from "../../engine/keyspace/staging.ts";
+
+const NEWEST_FOR_STREAMS: Readonly<Record<RdbDialect, number>> = {
+  redis: RDB_VERSION_NEWEST,
+  redis7: RDB_VERSION,
+  valkey: RDB_VERSION_SHARED,
+};
 
 const FLUSH_BUDGET_US = 10_000;
 
@@ -76,9 +83,7 @@ export class Snapshots {
    * because each key is written before it changes.
    */
   oldestVersion(dialect: RdbDialect): number {
-    const { versionForStreams } = this.parts.rdb;
-    const preferred =
-      dialect === "valkey" ? Math.min(versionForStreams, RDB_VERSION_SHARED) : versionForStreams;
+    const preferred = Math.min(this.parts.rdb.versionForStreams, NEWEST_FOR_STREAMS[dialect]);
     return Math.max(this.requiredVersion(dialect), preferred);
   }
 

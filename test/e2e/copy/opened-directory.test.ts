@@ -87,7 +87,6 @@ test.skipIf(process.platform !== "linux").each(["slotmesh", "redis-7.0"] as cons
 test("the plan names the directives that differ, and no secret", async () => {
   const config = {
     "notify-keyspace-events": "Ex",
-    "compat-version": 8,
     "proto-max-bulk-len": "512mb",
     masterauth: "hush",
   };
@@ -96,7 +95,6 @@ test("the plan names the directives that differ, and no secret", async () => {
   const plan = async (): Promise<readonly string[]> =>
     (await restoreFile(options.dir, target, OPTIONS, new RecordingUi(() => false))).warnings;
   expect(await plan()).toEqual([
-    `The application runs with compat-version "8", but ${target.address} has "7.0".`,
     `The application runs with notify-keyspace-events "xE", but ${target.address} has "".`,
   ]);
   await target.onMasters("CONFIG", "SET", "notify-keyspace-events", "xE");

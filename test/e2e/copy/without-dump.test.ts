@@ -24,10 +24,9 @@ import { payload, text } from "../../support/rdb/rdbforms.ts";
 import { IS_LONG_RUN, repetitions, variants } from "../../support/repetitions.ts";
 
 const scope = fileScope();
-const flags = { "compat-version": 8 };
 const [source, target] = await Promise.all([
-  startDeployment(scope, { flags }),
-  startDeployment(scope, { flags }),
+  startDeployment(scope),
+  startDeployment(scope),
 ]);
 const RULES = `${READ_ONLY_RULES} +info +function|list -dump`;
 /** Makes every value of more than a few elements large. */

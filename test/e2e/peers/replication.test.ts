@@ -21,9 +21,7 @@ import { tempDir } from "../../support/temp.ts";
 const scope = fileScope();
 afterEach(() => scope.close());
 const FLAGS = { "cluster-enabled": "no", "repl-diskless-sync-delay": 0, hz: 100 };
-const MODES = ["7.0", "8"] as const;
-const startOurs = (mode: string): Promise<Server> =>
-  startSlotmesh(scope, { ...FLAGS, "compat-version": mode });
+const startOurs = (): Promise<Server> => startSlotmesh(scope, FLAGS);
 
 const NOT_COMPARABLE = [
   /^(SELECT|SWAPDB|CONFIG|DEBUG) /i,
@@ -65,7 +63,7 @@ const ACCEPTED_BY_PEERS = "RPUSH l a b;LSET l 4294967297 c;MSETEX 1 k v EX 5000 
 
 async function run(client: Client, script: string): Promise<void> {
   const lines = script.split(/[\n;]/).map((line) => line.trim().split(" "));
-  // Whether the master accepts an unportable write depends on compat-version.
+  // The master refuses some of the unportable writes.
   void (await client.pipeline(lines.map((words) => words.map((word) => word.replace("_", " ")))));
 }
 
@@ -99,10 +97,10 @@ async function writeAndCompare(
   }
 }
 
-test.each([...MODES])("replicas of every version apply the writes of compat-version %s", async (mode) => {
+test("replicas of every version apply the writes of slotmesh", async () => {
   const [server, ...servers] = await Promise.all([
-    startOurs(mode),
-    startOurs(mode === "8" ? "7.0" : "8"),
+    startOurs(),
+    startOurs(),
     ...PEERS.filter(hasPeer).map((peer) => startPeer(scope, peer, FLAGS)),
     startRedis7(scope, FLAGS),
   ]);
@@ -128,7 +126,7 @@ for (const peer of PEERS) {
     const logging = { ...FLAGS, appendonly: "yes", appendfsync: "no", "auto-aof-rewrite-percentage": 0 };
     const [server, ...servers] = await Promise.all([
       startPeer(scope, peer, logging),
-      ...MODES.map(startOurs),
+      startOurs(),
     ]);
     const master = await server.connect();
     const replicas = await Promise.all(servers.map((replica) => attachReplica(replica, server)));
@@ -158,7 +156,7 @@ for (const name of ["Redis 7.0", "Valkey"]) {
     `${name} gets restored streams, and XNACK is refused`,
     async () => {
       const [server, older] = await Promise.all([
-        startOurs("8"),
+        startOurs(),
         name === "Valkey" ? startPeer(scope, "valkey", FLAGS) : startRedis7(scope, FLAGS),
       ]);
       const master = await server.connect();

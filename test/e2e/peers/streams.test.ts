@@ -17,7 +17,7 @@ import { type Server, startRedis7, startSlotmesh } from "../../support/servers.t
 const scope = fileScope();
 afterEach(() => scope.close());
 const FLAGS = { "cluster-enabled": "no", "repl-diskless-sync-delay": 0, "stream-node-max-entries": 5 };
-const startOurs = (): Promise<Server> => startSlotmesh(scope, { ...FLAGS, "compat-version": 8 });
+const startOurs = (): Promise<Server> => startSlotmesh(scope, FLAGS);
 const TIMEOUT_MS = 120_000;
 
 const COMMON_FIELDS = [...STREAM_FIELDS, "recorded-first-entry-id", "entries-read", "consumers"];
@@ -69,7 +69,7 @@ function compare(server: Server, replica: Server, isRedis8: boolean, reference?:
 test.skipIf(!hasPeer("redis"))(
   "Redis 8.8 replicates the streams of slotmesh",
   async () => {
-    const master = await startSlotmesh(scope, { ...FLAGS, "compat-version": 8, "repl-check-commands": "no" });
+    const master = await startSlotmesh(scope, { ...FLAGS, "repl-check-commands": "no" });
     await compare(master, await startPeer(scope, "redis", FLAGS), true);
   },
   TIMEOUT_MS,
@@ -169,8 +169,7 @@ for (const [name, isMissing, startReplica] of variants(REPLICAS, 0)) {
         ...FLAGS,
         "cluster-enabled": "yes",
         "cluster-solo": "yes",
-        "compat-version": 8,
-      });
+        });
       const master = await server.connect();
       const replica = await attachReplica(await startReplica(), server);
       for (const policy of ["ACKED", "DELREF"]) {

@@ -28,7 +28,7 @@ const redis: Start = (options) => startPeer(scope, "redis", {}, options);
 const slotmesh: Start = (options) =>
   subjectIsRedis()
     ? redis(options)
-    : startSlotmesh(scope, { "compat-version": 8, "cluster-enabled": "no" }, options);
+    : startSlotmesh(scope, { "cluster-enabled": "no" }, options);
 
 /** Returns sets whose graphs have been through removals and updates. */
 async function fill(client: Client, random: Random): Promise<ModelSet[]> {
@@ -166,7 +166,7 @@ test.skipIf(!hasPeer("redis") || subjectIsRedis())(
   async () => {
     const config = ["cluster-enabled yes", ...PROMPT_REPLICATION];
     const theirs = await startPeer(scope, "redis", { "cluster-ping-interval": 100 }, { config });
-    const ours = await startSlotmesh(scope, { "compat-version": 8 }, { config });
+    const ours = await startSlotmesh(scope, {}, { config });
     const [master, replica] = [await theirs.connect(), await ours.connect()];
     await master.ok("CLUSTER", "ADDSLOTSRANGE", 0, 16_383);
     await replica.ok("CLUSTER", "MEET", "127.0.0.1", theirs.port);

@@ -254,7 +254,7 @@ test("an HTTP stream continues while slots leave masters that are out of memory"
   await using cluster = await startCluster({
     masters: 2,
     replicas: 0,
-    config: { ...config, "compat-version": "8" },
+    config,
   });
   const rest = await startRest(scope, loopback(cluster.ports[0]!));
   const stream = rest.open("GET /psubscribe/news*");

@@ -121,7 +121,7 @@ describe.each(variants(["bun", "node"] as const, 0))("under %s", (runtime) => {
     ["error(_G)", /^-ERR the script raised a table without err/],
     ["error(setmetatable({}, {__index = function() error('again') end}))", /without err/],
     ["error(setmetatable({}, {__index = {err = 'MINE inherited'}}))", /^-MINE inherited/],
-    ["redis.log(0/0, 'text')", /Invalid debug level/],
+    ["redis.log(0/0, 'text')", /Invalid log level/],
     ["local t = {} t[1] = t t[2] = t return t", /^-ERR the script's reply has more elements/],
   ])("%s is an error", async (script, error) => {
     expect(await evaluate(script)).toMatch(error);

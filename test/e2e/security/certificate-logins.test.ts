@@ -18,8 +18,7 @@ const FLAGS = {
   "tls-cluster": "yes",
   "tls-replication": "yes",
   "tls-auth-clients-user": "CN",
-  "compat-version": 8,
-};
+  };
 let master: Server;
 
 function aclFile(changes: Readonly<Record<string, string | undefined>> = {}): string {

@@ -21,7 +21,6 @@ import {
 } from "../whole/steps.ts";
 import { creationOf, EXPIRE_AT_MS, nameOf, on, probesOf, type Sample, SAMPLES } from "./samples.ts";
 
-const REDIS_8 = { "compat-version": 8 };
 /** All keys are in one slot, which belongs to the second of two masters. A snapshot reaches it late. */
 const TAG = "a";
 
@@ -63,7 +62,7 @@ async function expectRestartGives(sim: Simulation, server: Server, state: object
 }
 
 scenario("every value is reloaded from an RDB file", async (sim) => {
-  const server = await startStandalone(sim, 1, REDIS_8);
+  const server = await startStandalone(sim, 1);
   const state = await create(server);
   await server.must("SAVE");
   await expectRestartGives(sim, server, state);
@@ -73,7 +72,7 @@ scenario("every value is reloaded from an RDB file", async (sim) => {
 scenario(
   "every value is reloaded from an AOF, also after a rewrite with or without a preamble",
   async (sim) => {
-    const server = await startStandalone(sim, 1, { ...REDIS_8, appendonly: "yes", appendfsync: "always" });
+    const server = await startStandalone(sim, 1, { appendonly: "yes", appendfsync: "always" });
     const state = await create(server);
     await expectRestartGives(sim, server, state);
     for (const hasPreamble of ["yes", "no"]) {
@@ -90,7 +89,7 @@ scenario(
 );
 
 scenario("a snapshot has every value as it was before a write or a deletion", async (sim) => {
-  const server = await startStandalone(sim, 1, { ...REDIS_8, "rdb-key-save-delay": 1e9 });
+  const server = await startStandalone(sim, 1, { "rdb-key-save-delay": 1e9 });
   const state = await create(server);
   await create(server, "deleted ");
   // The snapshot pauses after its first step, which saves some of these keys.
@@ -107,9 +106,9 @@ scenario("a snapshot has every value as it was before a write or a deletion", as
 });
 
 scenario("a replica receives every value by a full sync, and every change", async (sim) => {
-  const master = await startStandalone(sim, 1, REDIS_8);
+  const master = await startStandalone(sim, 1);
   const state = await create(master);
-  const replica = await startStandalone(sim, 2, REDIS_8);
+  const replica = await startStandalone(sim, 2);
   await replica.must("SET", "old", 1); // a replica with data validates the RDB before it loads it
   await attachReplica(sim, replica, master);
   expect(await stateOf(replica)).toEqual(state);
@@ -120,7 +119,7 @@ scenario("a replica receives every value by a full sync, and every change", asyn
 });
 
 scenario("above maxmemory, every change is refused, or every value is evicted", async (sim) => {
-  const server = await startStandalone(sim, 1, REDIS_8);
+  const server = await startStandalone(sim, 1);
   const state = await create(server);
   await server.must("CONFIG", "SET", "maxmemory", 1);
   for (const change of changes) expect(await server.call(...change)).toStartWith("-OOM");

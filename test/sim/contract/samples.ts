@@ -13,7 +13,7 @@ export type Request = readonly [command: string, ...args: Argument[]];
 export interface Sample {
   /** The reply of TYPE. */
   readonly type: string;
-  /** The reply of OBJECT ENCODING, under `compat-version 8`. */
+  /** The reply of OBJECT ENCODING. */
   readonly encoding: string;
   /** Distinguishes samples that have the same type and encoding. */
   readonly variant?: string;

@@ -20,7 +20,7 @@ for (const [settings, message] of [
 
 const settings = () => ({
   addresses: ["cache.invalid:6380"],
-  config: { "compat-version": 8, requirepass: "admin" },
+  config: { requirepass: "admin" },
   users: { app: "on >secret ~app:* +@all" },
   clock: "frozen",
 });

@@ -188,7 +188,7 @@ test(
   120_000,
 );
 
-/** Returns an engine under `compat-version 7.0` in which the entries 1 to 3 are pending. */
+/** Returns an engine in which the entries 1 to 3 are pending. */
 function withPending(): InProcess {
   const engine = new InProcess();
   for (const id of [1, 2, 3]) must(engine, `XADD s ${id} f v`);
@@ -203,10 +203,11 @@ test("a stream is saved as the oldest type that contains what clients can see", 
     must(engine, line);
     return [dump(engine)[0], engine.memory.wasm.rdbVersionForStreams()];
   };
-  expect(formatAfter("XGROUP CREATECONSUMER s g idle")).toEqual([19, 10]);
+  expect(formatAfter("XGROUP CREATECONSUMER s g idle")).toEqual([21, 11]);
   expect(formatAfter("XNACK s g FAIL IDS 1 2")).toEqual([27, 14]);
-  expect(formatAfter("XACK s g 2")).toEqual([19, 10]);
-  expect(formatAfter("XLEN s")).toEqual([21, 11]);
+  expect(formatAfter("XACK s g 2")).toEqual([21, 11]);
+  expect(formatAfter("XGROUP DELCONSUMER s g idle")).toEqual([19, 11]);
+  expect(formatAfter("XGROUP DESTROY s g")).toEqual([19, 10]);
 });
 
 test("the delivery count of XNACK FATAL does not overflow", () => {

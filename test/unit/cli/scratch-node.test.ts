@@ -10,12 +10,11 @@ import { tempDir } from "../../support/temp.ts";
 
 const scope = fileScope();
 
-test.each(["7.0", "8"])(
-  "with compat-version %s, the requests succeed and leave nothing behind",
-  async (version) => {
+test("the requests succeed and leave nothing behind",
+  async () => {
     const dir = tempDir(scope);
     const scratch = new ScratchNode(
-      configure(["--dir", dir, "--compat-version", version, "--appendonly", "yes"]),
+      configure(["--dir", dir, "--appendonly", "yes"]),
     );
     const { clients, domain, layers, memory } = scratch.node;
     scope.defer(() => domain.abort());

@@ -24,7 +24,7 @@ import {
   zsetForms,
 } from "../../support/rdb/rdbforms.ts";
 
-const SETTINGS = { save: "", "enable-debug-command": "yes", "compat-version": "8" };
+const SETTINGS = { save: "", "enable-debug-command": "yes" };
 const peer = new Peer(bareNode(fileScope(), SETTINGS));
 const decoder = new ValueDecoder();
 const KEY = { database: 0, key: bytesOf("k"), expireAtMs: undefined };

@@ -13,11 +13,8 @@ const large = (n: number, length = 8000): string =>
 const library = (n: number): string =>
   `#!lua name=l${n}\nredis.register_function('f${n}', function() ${large(n)} end)`;
 
-test.each([
-  ["8", 502, 102],
-  ["7.0", 604, 0],
-])("compat-version %s keeps %d of 604 scripts", (version, count, evicted) => {
-  const node = bareNode(scope, { "compat-version": version });
+test("a node keeps the 500 newest scripts of EVAL, and all of SCRIPT LOAD", () => {
+  const node = bareNode(scope);
   const peer = new Peer(node);
   const [loaded, loadedLater, used, unused] = ["return -1", "return -2", "return -3", "return -4"] as const;
   peer.must("SCRIPT", "LOAD", loaded);
@@ -27,12 +24,12 @@ test.each([
     expect(peer.ask("EVAL", `return ${n} -- generated`, 0)).toBe(`:${n}\r\n`);
     expect(peer.ask("EVALSHA", sha(used), 0)).toBe(":-3\r\n");
   }
-  expect(peer.ask("INFO", "memory")).toContain(`number_of_cached_scripts:${count}\r`);
-  expect(node.layers.base.stats.totals.evictedScripts).toBe(evicted);
+  expect(peer.ask("INFO", "memory")).toContain("number_of_cached_scripts:502\r");
+  expect(node.layers.base.stats.totals.evictedScripts).toBe(102);
   expect([loaded, loadedLater, unused].map((code) => isCached(peer, code))).toEqual([
     true,
     true,
-    evicted === 0,
+    false,
   ]);
   expect([peer.ask("EVAL", unused, 0), isCached(peer, unused)]).toEqual([":-4\r\n", true]);
 });

@@ -10,7 +10,7 @@ const NO_MATCH = "*0\r\n";
 
 /** Returns a function that searches a set whose only element has the given attributes. */
 function searcher(): (expression: string, attributes?: string) => string {
-  const peer = new Peer(bareNode(scope, { "compat-version": "8" }));
+  const peer = new Peer(bareNode(scope));
   peer.must("VADD", "k", "VALUES", 2, 1, 0, "e");
   return (expression, attributes = "{}") => {
     peer.must("VSETATTR", "k", "e", attributes);

@@ -61,9 +61,8 @@ scenario("the push and the pop of a move are logged in one transaction", async (
   );
 });
 
-for (const version of ["7.0", "8"]) {
-  scenario(`BLMOVEM EXACTLY waits until the list has grown, compat-version ${version}`, async (sim) => {
-    const server = await startStandalone(sim, 1, { "compat-version": version });
+  scenario("BLMOVEM EXACTLY waits until the list has grown", async (sim) => {
+    const server = await startStandalone(sim, 1);
     for (const growth of GROWTHS) {
       for (const line of ["FLUSHALL", "RPUSH spare 1 2"]) await run(server, line);
       const blocked = send(server, "BLMOVEM a b LEFT LEFT 5 EXACTLY 2 OBO");
@@ -75,8 +74,8 @@ for (const version of ["7.0", "8"]) {
     }
   });
 
-  scenario(`BLMOVEM EXACTLY does not delay other clients, compat-version ${version}`, async (sim) => {
-    const server = await startStandalone(sim, 1, { "compat-version": version });
+  scenario("BLMOVEM EXACTLY does not delay other clients", async (sim) => {
+    const server = await startStandalone(sim, 1);
     const lines = ["a b LEFT RIGHT 5 EXACTLY 3 BULK", "a b LEFT RIGHT 0 COUNT 9 BULK", "b c RIGHT RIGHT 0"];
     const replies: Promise<Plain>[] = [];
     for (const line of lines) {
@@ -89,8 +88,8 @@ for (const version of ["7.0", "8"]) {
     expect(await server.must("EVAL", script, 0)).toBeNull();
   });
 
-  scenario(`BLMOVEM moves nothing to a key of another type, compat-version ${version}`, async (sim) => {
-    const server = await startStandalone(sim, 1, { "compat-version": version });
+  scenario("BLMOVEM moves nothing to a key of another type", async (sim) => {
+    const server = await startStandalone(sim, 1);
     const blocked = send(server, "BLMOVEM a b LEFT LEFT 0 EXACTLY 2 BULK");
     await untilInfo(sim, server, "clients", "blocked_clients", "1");
     for (const line of ["SET b text", "RPUSH a 1", "RPUSH a 2"]) await run(server, line);
@@ -99,9 +98,9 @@ for (const version of ["7.0", "8"]) {
   });
 
   scenario(
-    `a replica and the AOF repeat a BLMOVEM that had to block, compat-version ${version}`,
+    "a replica and the AOF repeat a BLMOVEM that had to block",
     async (sim) => {
-      const directives = { "compat-version": version, appendonly: "yes", appendfsync: "always" };
+      const directives = { appendonly: "yes", appendfsync: "always" };
       const server = await startStandalone(sim, 1, directives);
       const replica = await attachReplica(sim, await startStandalone(sim, 2), server);
       const blocked = send(server, "BLMOVEM a b RIGHT RIGHT 0 EXACTLY 2 OBO");
@@ -118,8 +117,8 @@ for (const version of ["7.0", "8"]) {
     },
   );
 
-  scenario(`MAXCOUNT limits the reply of a blocked reader, compat-version ${version}`, async (sim) => {
-    const server = await startStandalone(sim, 1, { "compat-version": version });
+  scenario("MAXCOUNT limits the reply of a blocked reader", async (sim) => {
+    const server = await startStandalone(sim, 1);
     await run(server, "XGROUP CREATE s g 0 MKSTREAM");
     const replies = [
       send(server, "XREAD MAXCOUNT 1 BLOCK 0 STREAMS s $"),
@@ -129,4 +128,3 @@ for (const version of ["7.0", "8"]) {
     await run(server, "EVAL redis.call('XADD','s',1,'f','v')redis.call('XADD','s',2,'f','v') 0");
     for (const reply of replies) expect(await reply).toEqual([["s", [["1-0", ["f", "v"]]]]]);
   });
-}

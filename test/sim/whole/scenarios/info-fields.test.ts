@@ -1,11 +1,10 @@
-// The values of the INFO fields that `compat-version 8` adds.
+// The values of INFO's counters and gauges.
 import { expect } from "bun:test";
 import { attachReplica, connect, scenario, startStandalone, untilInfo } from "../steps.ts";
 
-const REDIS_8 = { "compat-version": 8 };
 
 scenario("INFO counts subscribed, watching and active clients", async (sim) => {
-  const server = await startStandalone(sim, 1, REDIS_8);
+  const server = await startStandalone(sim, 1);
   for (const request of ["SUBSCRIBE c", "WATCH a b", "WATCH b c"])
     await server.connect().must(...request.split(" "));
   expect(await server.info("clients")).toMatchObject({
@@ -16,14 +15,11 @@ scenario("INFO counts subscribed, watching and active clients", async (sim) => {
   });
   await sim.sleep(1000);
   expect(await server.info("clients")).toMatchObject({ active_clients: "1" });
-  await server.must("CONFIG", "SET", "compat-version", "7.0");
-  expect(await server.must("INFO", "all")).not.toMatch(/pubsub_clients|Threads/);
 });
 
 scenario("INFO counts expiry, slow commands, denials and disconnections", async (sim) => {
   const limits = { "client-query-buffer-limit": "1mb", "client-output-buffer-limit": "normal 100kb 0 0" };
   const server = await startStandalone(sim, 1, {
-    ...REDIS_8,
     ...limits,
     "slowlog-log-slower-than": 500_000,
   });
@@ -59,7 +55,7 @@ scenario("INFO counts expiry, slow commands, denials and disconnections", async 
 });
 
 scenario("INFO counts consecutive failed saves", async (sim) => {
-  const server = await startStandalone(sim, 1, REDIS_8);
+  const server = await startStandalone(sim, 1);
   for (const [capacityBytes, failures] of [
     [0, "1"],
     [0, "2"],
@@ -73,7 +69,7 @@ scenario("INFO counts consecutive failed saves", async (sim) => {
 
 scenario("INFO shows a past interruption of the master link", async (sim) => {
   const master = await startStandalone(sim, 1);
-  const replica = await attachReplica(sim, await startStandalone(sim, 2, REDIS_8), master);
+  const replica = await attachReplica(sim, await startStandalone(sim, 2), master);
   await sim.sleep(3100);
   expect(await replica.info("replication")).toMatchObject({
     master_total_sync_attempts: "1",

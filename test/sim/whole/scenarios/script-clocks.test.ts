@@ -8,10 +8,9 @@ const NOW = "local function now() local t = redis.call('time') return t[1] * 100
 const POLL = `${NOW} redis.call('set', 'k', 'v') local start = now()
   for _ = 1, 100 do if now() - start >= 2000 then return 1 end ${luaSpin(100)} end return 0`;
 
-for (const version of ["7.0", "8"]) {
   for (const thresholdMs of [THRESHOLD_MS, 0]) {
-    const directives = { "compat-version": version, "busy-reply-threshold": thresholdMs };
-    scenario(`${version}, threshold ${thresholdMs}: code that polls TIME ends`, async (sim) => {
+    const directives = { "busy-reply-threshold": thresholdMs };
+    scenario(`threshold ${thresholdMs}: code that polls TIME ends`, async (sim) => {
       const server = await startStandalone(sim, 1, directives);
       const library = `#!lua name=lib\nredis.register_function('poll', function() ${POLL} end)`;
       await server.must("FUNCTION", "LOAD", library);
@@ -22,8 +21,8 @@ for (const version of ["7.0", "8"]) {
     });
   }
 
-  scenario(`${version}: no key expires during a script, and a replica gets the same times`, async (sim) => {
-    const directives = { "compat-version": version, "busy-reply-threshold": THRESHOLD_MS };
+  scenario("no key expires during a script, and a replica gets the same times", async (sim) => {
+    const directives = { "busy-reply-threshold": THRESHOLD_MS };
     const master = await startStandalone(sim, 1, directives);
     const replica = await startStandalone(sim, 2, directives);
     await attachReplica(sim, replica, master);
@@ -36,7 +35,7 @@ for (const version of ["7.0", "8"]) {
         isLate(redis.call('pexpiretime', 'a') - 60000), isLate(redis.call('pexpiretime', 'b') - 60000),
         isLate(id:match('%d+'))}`;
     expect(await master.call("EVAL", script, 0)).toEqual(
-      version === "8" ? ["v", 100, 60_000, 0, 0, 0] : ["v", 0, 60_000, 1, 1, 1],
+      ["v", 100, 60_000, 0, 0, 0],
     );
     expect(await master.call("GET", "early")).toBeNull();
     await untilCaughtUp(sim, replica, master);
@@ -47,11 +46,9 @@ for (const version of ["7.0", "8"]) {
     ])
       expect(await replica.call(...request)).toEqual(await master.call(...request));
   });
-}
 
-scenario("8: TIME is constant until the script is busy", async (sim) => {
+scenario("TIME is constant until the script is busy", async (sim) => {
   const server = await startStandalone(sim, 1, {
-    "compat-version": "8",
     "busy-reply-threshold": THRESHOLD_MS,
   });
   const script = `${NOW} local start = now() ${luaSpin(THRESHOLD_MS / 2)} return now() - start`;

@@ -15,8 +15,6 @@ bedScenario(
     bed.kill("m0");
     await bed.until(() => bed.isMaster("r0a") || bed.isMaster("r0b"), WAIT_MS);
     await bed.untilAgreed(WAIT_MS);
-    expect(await bed.must("m1", "CLUSTER SHARDS")).toHaveLength(5);
-    await bed.must("m1", "CONFIG SET compat-version 8");
     expect(await bed.must("m1", "CLUSTER SHARDS")).toHaveLength(4);
     bed.kill("r0a", "r0b", "s0");
     bed.restart("m0", "r0a", "r0b", "s0");
@@ -130,7 +128,7 @@ bedScenario(
 );
 
 bedScenario(
-  "compat-version 8 routes the shard channels of a transaction as channels",
+  "the shard channels of a transaction are routed as channels",
   { replicas: [1, 0] },
   async (bed) => {
     const publish = `SPUBLISH ${keyIn(0, "channel")} x`;
@@ -138,8 +136,6 @@ bedScenario(
       const requests = ["MULTI", ...lines, "EXEC"].map((line) => line.split(" "));
       return (await bed.server(name).connect().pipeline(requests)).at(-1);
     };
-    expect(await exec("r0a", publish)).toStartWith("-MOVED");
-    for (const name of bed.names) await bed.must(name, "CONFIG SET compat-version 8");
     expect(await exec("r0a", publish, "PING")).toEqual([0, "PONG"]);
     expect(await exec("r0a", publish, `GET ${keyIn(0, 0)}`)).toStartWith("-EXECABORT");
     await bed.fill("m0", 0, 1);

@@ -31,11 +31,10 @@ async function claim(server: Server, minIdleMs: number): Promise<{ id: string; i
   return entries.map(([id, , idleMs]) => ({ id, idleMs }));
 }
 
-for (const version of ["7.0", "8"]) {
   scenario(
-    `CLAIM unblocks when an entry becomes idle or is released, compat-version ${version}`,
+    "CLAIM unblocks when an entry becomes idle or is released",
     async (sim) => {
-      const server = await startStandalone(sim, 1, { "compat-version": version });
+      const server = await startStandalone(sim, 1);
       await deliverTwo(server);
       expect((await claim(server, 3000))[0]!.idleMs).toBeWithin(3000, 3200);
       const blocked = claim(server, 1e9);
@@ -44,7 +43,6 @@ for (const version of ["7.0", "8"]) {
       expect(await blocked).toMatchObject([{ id: "2-0" }]);
     },
   );
-}
 
 scenario("a blocked CLAIM does not write while writes are paused", async (sim) => {
   const server = await startStandalone(sim, 1);

@@ -1,5 +1,5 @@
 // Tests the effects and the argument validation of the CLUSTER subcommands that change state. The error texts
-// match redis-server 7.0.15.
+// match Redis.
 import { describe, expect, test } from "bun:test";
 import type { ClusterEffect } from "../../../../src/cluster/events.ts";
 import { describeNodes } from "../../../../src/cluster/nodes-conf.ts";
@@ -13,10 +13,10 @@ describe("a single node rejects, with Redis's error text,", () => {
   const node = new OneNode("", { solo: false });
   const { id } = node.state.myself;
   test.each([
-    ["meet 127.0.0.1 abc", "-ERR Invalid TCP base port specified: abc"],
+    ["meet 127.0.0.1 abc", "-ERR Invalid base port specified: abc"],
     ["meet 127.0.0.1 123456", "-ERR Invalid node address specified: 127.0.0.1:123456"],
     ["meet localhost 7000", "-ERR Invalid node address specified: localhost:7000"],
-    ["meet 127.0.0.1 7000 abc", "-ERR Invalid TCP bus port specified: abc"],
+    ["meet 127.0.0.1 7000 abc", "-ERR Invalid bus port specified: abc"],
     ["meet 127.0.0.1 7000 99999", "-ERR Invalid node address specified: 127.0.0.1:7000"],
     ["meet 127.0.0.1 60000", "-ERR Invalid node address specified: 127.0.0.1:60000"],
     ["meet 1.2.3.256 7000", "-ERR Invalid node address specified: 1.2.3.256:7000"],

@@ -92,7 +92,7 @@ test("SORT is propagated only if STORE changes the destination", () => {
   expect(space.run("SORT", "none", "STORE", "d").records).toEqual([]);
 });
 
-test("a replayed SORT accepts the weights of both compat versions", () => {
+test("a replayed SORT accepts the weights of Redis 7.0 and of Redis 8", () => {
   const space = new InProcess({ keepsExpired: true });
   space.must("RPUSH", "l", " 1", "1e-320");
   expect(plain(space.run("SORT", "l", "STORE", "d").reply.value)).toBe(2);

@@ -20,7 +20,7 @@ type Request = readonly Argument[];
 const scope = fileScope();
 const payloads = new PayloadDigester();
 const periods = new Periods(() => 0);
-const compact = new Peer(bareNode(scope, { "compat-version": "8" }));
+const compact = new Peer(bareNode(scope));
 const expanded = new Peer(
   bareNode(scope, {
     "hash-max-listpack-entries": "0",

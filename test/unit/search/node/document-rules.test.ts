@@ -31,7 +31,7 @@ describe("FILTER", () => {
   });
 
   test("admits a key when the field that excludes it expires", async () => {
-    const server = searchNode(scope, { "compat-version": "8" });
+    const server = searchNode(scope);
     server.must("FT.CREATE i FILTER !exists(@hidden) SCHEMA t TEXT");
     server.must("HSET a t x hidden 1");
     expect(server.find()).toEqual([]);

@@ -8,7 +8,7 @@ import { tempDir } from "../../../support/temp.ts";
 
 const scope = fileScope();
 const OK = "+OK\r\n";
-const NO_KEY = "-NOPERM this user has no permissions to access one of the keys used as arguments\r\n";
+const NO_KEY = "-NOPERM No permissions to access a key\r\n";
 const run = (peer: Peer, line: string) => peer.ask(...line.split(" "));
 const must = (peer: Peer, line: string) => peer.must(...line.split(" "));
 

@@ -9,10 +9,10 @@ import { tempDir } from "../../../support/temp.ts";
 
 const scope = fileScope();
 
-function nodeWith(rules: string, version = "7.0") {
+function nodeWith(rules: string) {
   const aclfile = `${tempDir(scope)}/users.acl`;
   writeFileSync(aclfile, `user app on nopass ~* ${rules}\n`);
-  return bareNode(scope, { aclfile, "compat-version": version });
+  return bareNode(scope, { aclfile });
 }
 
 test("no command is listed as missing although it exists", () => {
@@ -35,16 +35,15 @@ test("database rules survive ACL SAVE and ACL LOAD", () => {
   );
 });
 
-test.each(["7.0", "8"])(
-  "saving a list of commands grants no newer commands under compat-version %s",
-  (version) => {
+test(
+  "saving a list of commands grants no newer commands", () => {
     const older = commandTable.rows.filter(
       ({ command, subcommands }) =>
         subcommands.length === 0 &&
         !command.flags.includes("module") &&
         Number.parseFloat(command.since) <= 7,
     );
-    const node = nodeWith(older.map(({ fullName }) => `+${fullName}`).join(" "), version);
+    const node = nodeWith(older.map(({ fullName }) => `+${fullName}`).join(" "));
     const peer = new Peer(node);
     expect(peer.ask("ACL", "SAVE") + peer.ask("ACL", "LOAD")).toBe("+OK\r\n+OK\r\n");
     const { allowed } = node.clients.users.get("app")!.rules.selectors[0].commands;
@@ -52,17 +51,12 @@ test.each(["7.0", "8"])(
   },
 );
 
-test.each([
-  ["7.0", true],
-  ["8", false],
-])(
-  "ACL LOAD under compat-version %s disconnects the clients of a remaining user: %p",
-  (version, isClosed) => {
-    const node = nodeWith("+get", version);
+test("ACL LOAD keeps the clients of a remaining user", () => {
+    const node = nodeWith("+get");
     const app = new Peer(node);
     app.must("AUTH", "app", "x");
     new Peer(node).must("ACL", "LOAD");
-    expect(app.isClosed).toBe(isClosed);
+    expect(app.isClosed).toBe(false);
   },
 );
 

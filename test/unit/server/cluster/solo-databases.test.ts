@@ -34,8 +34,8 @@ function clientAfter(node: Node, ...requests: readonly string[]): Peer {
   return peer;
 }
 
-test.each(["7.0", "8"])("a solo node replies like a standalone server, compat-version %s", (version) => {
-  const directives = { "compat-version": version, "enable-debug-command": "yes", databases: "4" };
+test("a solo node replies like a standalone server", () => {
+  const directives = { "enable-debug-command": "yes", databases: "4" };
   const [solo, standalone] = [new Peer(soloNode(directives)), new Peer(bareNode(scope, directives))];
   const requests = [
     ["SELECT 4", "SELECT 1", "SET a 1", "COPY a b DB 0", "COPY a c DB 3", "COPY a c DB 4", "MOVE a 2"],

@@ -7,7 +7,7 @@ const scope = fileScope();
 afterEach(() => void mock.restore());
 
 function setUp(count: number, directives: Readonly<Record<string, string>> = {}) {
-  const node = bareNode(scope, { "compat-version": "8", ...directives });
+  const node = bareNode(scope, { ...directives });
   const peers = Array.from({ length: count }, () => new Peer(node));
   const field = (name: string): number => fieldOf(peers[0]!.ask("INFO", "clients", "memory"), name);
   let nowMs = node.memory.steadyMs;

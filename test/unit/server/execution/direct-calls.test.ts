@@ -137,7 +137,6 @@ const restrict = (...rules: string[]): Request => ["ACL", "SETUSER", "default", 
 
 const SETTINGS: Readonly<Record<string, Setting>> = {
   "a standalone node": {},
-  "Redis 8's behaviour": { directives: { "compat-version": "8" } },
   "a lone cluster node": { directives: CLUSTER },
   "a cluster": { directives: CLUSTER, setUp: [slotsFrom(0)] },
   "a cluster with unserved slots": { directives: CLUSTER, setUp: [slotsFrom(4000)] },

@@ -53,7 +53,7 @@ describe("at the engine's memory limit", () => {
     ["a missing key", ["GET", "none"], "$-1\r\n"],
     ["a value", ["GET", "small"], `$1000\r\n${"x".repeat(1000)}\r\n`],
     ["a wrong arity", ["GET"], "-ERR wrong number of arguments for 'get' command\r\n"],
-    ["an unknown command", ["NOSUCH"], "-ERR unknown command 'NOSUCH', with args beginning with: \r\n"],
+    ["an unknown command", ["NOSUCH"], "-ERR unknown command 'NOSUCH'\r\n"],
   ])("every request of a pipeline gets its reply: %s", (_, request, reply) => {
     const node = bareNode(scope);
     const peer = new Peer(node);

@@ -18,7 +18,7 @@ const CONSUMERS = ["ann", "bob", "cy"];
 /** Runs a command on keys that it does not declare, so it cannot wait for a locked key. */
 const UNDECLARED = "return redis.pcall(unpack(ARGV))";
 
-const DIRECTIVES = { "compat-version": "8", "stream-node-max-entries": "3" };
+const DIRECTIVES = { "stream-node-max-entries": "3" };
 
 const newNode = (): Node => bareNode(scope, DIRECTIVES);
 

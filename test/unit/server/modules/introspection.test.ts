@@ -32,10 +32,8 @@ test("MODULE LIST and INFO name the modules", () => {
   );
 });
 
-test("HELLO names the modules only with compat-version 8", () => {
-  const modulesOf = (hello: unknown): unknown => (hello as unknown[]).at(-1);
-  expect(modulesOf(client.must("HELLO"))).toEqual([]);
-  expect(modulesOf(lineClient(bareNode(scope, { "compat-version": "8" })).must("HELLO"))).toEqual(MODULES);
+test("HELLO names the modules", () => {
+  expect((client.must("HELLO") as unknown[]).at(-1)).toEqual(MODULES);
 });
 
 test.each([

@@ -342,7 +342,7 @@ describe("collections that load in a larger encoding", () => {
       ["HSET", "k", ...valued(1).slice(2)],
     ],
   ])("%s returns to its %s when that is smaller again", (_, encoding, first, last) => {
-    const directives = { ...LONG_MEMBERS, "compat-version": "8" };
+    const directives = LONG_MEMBERS;
     const [master, replica] = [new Subject(directives), new Subject(directives)];
     const usage = (subject: Subject) => Number(subject.ask("MEMORY", "USAGE", "k", "SAMPLES", 0).slice(1));
     const applyAndShrink = (requests: Argument[][]) => {

@@ -127,7 +127,7 @@ test("writes to a document that has expired since then do not stop the load", ()
   expect(new Peer(node).ask("INFO", "stats")).toContain("unexpected_error_replies:0");
 });
 
-test.each(["7.0", "8"])("compat-version %s replays the writes that only another version accepts", (mode) => {
+test("a node replays the writes that only another version accepts", () => {
   const node = nodeWith({
     "appendonly.aof": aofOf(
       ["RPUSH", "l", " 2", "x", "y"],
@@ -138,7 +138,6 @@ test.each(["7.0", "8"])("compat-version %s replays the writes that only another 
     ),
   });
   const peer = new Peer(node);
-  expect(peer.ask("CONFIG", "SET", "compat-version", mode)).toBe("+OK\r\n");
   loadDump(node);
   expect(peer.ask("LRANGE", "sorted", 0, -1)).toBe("*2\r\n$6\r\n1e-320\r\n$2\r\n 2\r\n");
   expect(peer.ask("PEXPIRETIME", "k")).toBe(":4000000000000\r\n");
