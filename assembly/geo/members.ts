@@ -14,7 +14,15 @@ import { alloc, free } from "../heap/heap";
 import { lookupRead } from "../keyspace/expiry";
 import { render } from "../base/integers";
 import { RECORD_HEAD, Record } from "../wire/record";
-import { MAX_LINE_BYTES, Reply, replyArray, replyBulk, replyNull, replyNullArray, replyDouble } from "../wire/reply";
+import {
+  MAX_LINE_BYTES,
+  Reply,
+  replyArray,
+  replyBulk,
+  replyNull,
+  replyNullArray,
+  replyDouble,
+} from "../wire/reply";
 import { Zset, findScore, foundScore } from "../zset/zset";
 import { zadd } from "../zset/zsets";
 import { MAX_STEP, MAX_LATITUDE, cellOf, decodeScore, decodedLatitude, decodedLongitude } from "./cells";

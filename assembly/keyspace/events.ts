@@ -4,7 +4,26 @@
 // has enabled their class (a CLASS_ constant in abi.ts).
 //
 //   | kind u16 | database u16 | length u32 | slot u32 | key bytes | padding to 4 bytes |
-import { CLASS_MODIFIED, CLASS_NEW, CLASS_READY, CLASS_TRACKED, CLASS_WATCHED, EVENT_NEW, EVENT_READY, EVENT_STREAM_REMOVED, STATE_DB, STATE_EVENTS_WANTED, STATE_EVENT_COUNT, STATE_GROWTH_WAITERS, STATE_RESULT_LENGTH, STATE_RESULT_PTR, TYPE_EXTENDED, TYPE_LIST, TYPE_STREAM, TYPE_ZSET } from "../abi";
+import {
+  CLASS_MODIFIED,
+  CLASS_NEW,
+  CLASS_READY,
+  CLASS_TRACKED,
+  CLASS_WATCHED,
+  EVENT_NEW,
+  EVENT_READY,
+  EVENT_STREAM_REMOVED,
+  STATE_DB,
+  STATE_EVENTS_WANTED,
+  STATE_EVENT_COUNT,
+  STATE_GROWTH_WAITERS,
+  STATE_RESULT_LENGTH,
+  STATE_RESULT_PTR,
+  TYPE_EXTENDED,
+  TYPE_LIST,
+  TYPE_STREAM,
+  TYPE_ZSET,
+} from "../abi";
 import { Bytes } from "../base/bytes";
 import { slotOf } from "../base/crc16";
 import { spillEvents } from "../env";

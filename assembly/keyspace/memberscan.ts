@@ -186,8 +186,8 @@ function readCursor(ptr: usize, length: u32): bool {
   let end = ptr;
   while (end < ptr + length && load<u8>(end) != 0) end++;
   let at = ptr;
-    if (end == ptr || (parse(ptr, <u32>(end - ptr)) && parsedInteger < 0)) return false;
-    while (at < end && (load<u8>(at) == 32 || <u32>load<u8>(at) - 9 < 5)) at++;
+  if (end == ptr || (parse(ptr, <u32>(end - ptr)) && parsedInteger < 0)) return false;
+  while (at < end && (load<u8>(at) == 32 || <u32>load<u8>(at) - 9 < 5)) at++;
   const sign: u8 = at < end ? load<u8>(at) : 0;
   if (sign == 0x2d || sign == 0x2b) at++;
   const digits = at;

@@ -279,10 +279,7 @@ export function xsetid(): i32 {
   if (openedStream == 0) return REFUSED_NO_SUCH_KEY;
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   // A replayed request may come from Redis 7.0, which accepts such an ID.
-  if (
-    !isReplayed() &&
-    isIdBefore(ms, seq, Stream.deletedMs(openedStream), Stream.deletedSeq(openedStream))
-  )
+  if (!isReplayed() && isIdBefore(ms, seq, Stream.deletedMs(openedStream), Stream.deletedSeq(openedStream)))
     return REFUSED_SETID_BELOW_DELETED;
   if (Stream.length(openedStream) != 0) {
     if (seekNewest(openedStream) && isIdBefore(ms, seq, Found.ms, Found.seq)) return REFUSED_SETID_TOP;

@@ -115,8 +115,7 @@ export function parseReadOptions(isGroup: bool): i32 {
       if (!parse(Args.ptr(i), Args.length(i)) || parsedInteger <= 0) return REFUSED_READ_MAXSIZE;
       ReadBudget.maxBytes = parsedInteger;
     } else if (more != 0 && isWord(i, "STREAMS")) {
-      if ((more & 1) != 0)
-        return isGroup ? REFUSED_UNBALANCED_GROUP : REFUSED_UNBALANCED_STREAMS;
+      if ((more & 1) != 0) return isGroup ? REFUSED_UNBALANCED_GROUP : REFUSED_UNBALANCED_STREAMS;
       ReadOptions.keysAt = i + 1;
       ReadOptions.keys = more >> 1;
       return ReadBudget.maxEntries < ReadOptions.count ? REFUSED_READ_MAXCOUNT_BELOW_COUNT : 0;

@@ -4,7 +4,16 @@
 // src/commands/stream/blocking.ts. With CLAIM, idle pending entries of the group precede the new entries.
 //
 // This file writes the reply and collects the IDs. delivery.ts then updates the consumer groups.
-import { LEFT_TO_HANDLER, RECORDED, REFUSED_GROUP_LAST, REFUSED_GROUP_MISSING, REFUSED_GROUP_NEWEST, REFUSED_NO_GROUP_TO_READ, REFUSED_OUT_OF_MEMORY, REFUSED_STREAM_ID } from "../abi";
+import {
+  LEFT_TO_HANDLER,
+  RECORDED,
+  REFUSED_GROUP_LAST,
+  REFUSED_GROUP_MISSING,
+  REFUSED_GROUP_NEWEST,
+  REFUSED_NO_GROUP_TO_READ,
+  REFUSED_OUT_OF_MEMORY,
+  REFUSED_STREAM_ID,
+} from "../abi";
 import { isReplayed } from "../base/replay";
 import { slotOf } from "../base/crc16";
 import { lookup } from "../keyspace/expiry";
@@ -28,7 +37,20 @@ import {
 import { nowMs, refuseWithArguments } from "./groups";
 import { parsedMs, parsedSeq, readId, rereadId, toNextId } from "./id";
 import { IdList } from "./idlist";
-import { DOLLAR, GREATER, PLUS, ReadBudget, ReadOptions, closeStreams, hasEntryAfter, isSingleChar, openKey, parseReadOptions, reopenKey, replyKey } from "./read";
+import {
+  DOLLAR,
+  GREATER,
+  PLUS,
+  ReadBudget,
+  ReadOptions,
+  closeStreams,
+  hasEntryAfter,
+  isSingleChar,
+  openKey,
+  parseReadOptions,
+  reopenKey,
+  replyKey,
+} from "./read";
 
 /** XREADGROUP GROUP group consumer [COUNT count] [MAXCOUNT count] [MAXSIZE bytes] [BLOCK milliseconds] [CLAIM min-idle-time] [NOACK] STREAMS key [key ...] id [id ...] */
 export function xreadgroup(): i32 {
@@ -97,7 +119,8 @@ function checkKey(index: u32): i32 {
   const refused = openKey(index);
   if (refused < 0) return refused;
   const keyAt = ReadOptions.keysAt + index;
-  if (openedStream == 0 || readingGroup() == 0) return refuseWithArguments(REFUSED_NO_GROUP_TO_READ, keyAt, ReadOptions.groupAt);
+  if (openedStream == 0 || readingGroup() == 0)
+    return refuseWithArguments(REFUSED_NO_GROUP_TO_READ, keyAt, ReadOptions.groupAt);
   const idAt = keyAt + ReadOptions.keys;
   if (isSingleChar(idAt, DOLLAR)) return REFUSED_GROUP_LAST;
   if (isSingleChar(idAt, PLUS)) return REFUSED_GROUP_NEWEST;

@@ -50,9 +50,9 @@ export function computeLag(stream: usize, group: usize): bool {
   if (added == 0) return true;
   const ms = Group.lastMs(group);
   const seq = Group.lastSeq(group);
-    computedLag = Stream.length(stream);
-    const hasNoGap = isBeforeFirst(stream, Stream.deletedMs(stream), Stream.deletedSeq(stream));
-    if (computedLag == 0 || (hasNoGap && isBeforeFirst(stream, ms, seq))) return true;
+  computedLag = Stream.length(stream);
+  const hasNoGap = isBeforeFirst(stream, Stream.deletedMs(stream), Stream.deletedSeq(stream));
+  if (computedLag == 0 || (hasNoGap && isBeforeFirst(stream, ms, seq))) return true;
   let read = Group.read(group);
   if (read == UNKNOWN || hasGapFrom(stream, ms, seq)) {
     read = estimateRead(stream, ms, seq);

@@ -68,9 +68,9 @@ export class CommandSet {
 
   #assign(commands: readonly AclCommand[], bit: number): void {
     for (const { id, ids } of commands) {
- for (const each of ids) this.allowed[each] = bit;
- this.#firstArguments.delete(id);
-}
+      for (const each of ids) this.allowed[each] = bit;
+      this.#firstArguments.delete(id);
+    }
   }
 
   /**

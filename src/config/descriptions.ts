@@ -86,8 +86,7 @@ export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
   "locale-collate": "always `C`: SORT ALPHA compares bytes",
   "availability-zone":
     "zone reported in HELLO, INFO, CLUSTER SLOTS and CLUSTER SHARDS; letters, digits and `_-.:/` only",
-  "extended-redis-compatibility":
-    "the server always identifies itself as Redis",
+  "extended-redis-compatibility": "the server always identifies itself as Redis",
 
   maxmemory: "memory limit for keys and values; 0 = up to memory-ceiling",
   "memory-ceiling": "size of the engine's memory, including its reserve; from 16mb to 4gb",

@@ -127,7 +127,9 @@ export function readFileLines(
     place: `${file}:${line}`,
     isIncluded,
   });
-  return readLines(fileLines(content), locate, refuse).map((line) => withOwnDirectory(withCurrentValue(line, content), file));
+  return readLines(fileLines(content), locate, refuse).map((line) =>
+    withOwnDirectory(withCurrentValue(line, content), file),
+  );
 }
 
 function withCurrentValue(line: Line, content: string): Line {

@@ -103,10 +103,7 @@ export class EmbeddedProxy {
     const { config, layers } = node.running;
     const { users } = layers.access.acl;
     users.onRevised = () => void this.#update();
-    const inputs = [
-      config.text("masterauth"),
-      ...users.all().map(({ rules }) => rules),
-    ];
+    const inputs = [config.text("masterauth"), ...users.all().map(({ rules }) => rules)];
     if (inputs.length === this.#inputs.length && inputs.every((each, i) => each === this.#inputs[i]))
       return undefined;
     this.#inputs = inputs;

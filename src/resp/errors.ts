@@ -131,8 +131,12 @@ export const FIELD_NOT_FLOAT = fixed("ERR hash value is not a float");
 export const INCREMENT_NOT_FINITE = fixed("ERR value is NaN or Infinity");
 
 // SORT.
-export const SORT_BY_IN_CLUSTER = fixed("ERR BY option of SORT denied in Cluster mode when keys formed by the pattern may be in different slots.");
-export const SORT_GET_IN_CLUSTER = fixed("ERR GET option of SORT denied in Cluster mode when keys formed by the pattern may be in different slots.");
+export const SORT_BY_IN_CLUSTER = fixed(
+  "ERR BY option of SORT denied in Cluster mode when keys formed by the pattern may be in different slots.",
+);
+export const SORT_GET_IN_CLUSTER = fixed(
+  "ERR GET option of SORT denied in Cluster mode when keys formed by the pattern may be in different slots.",
+);
 export const SORT_NOT_DOUBLE = fixed("ERR One or more scores can't be converted into double");
 
 // The count argument of commands that return random elements.

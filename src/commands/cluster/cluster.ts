@@ -79,12 +79,7 @@ export function recover(ctx: Context, args: Args, reply: Reply): void {
   reply.ok();
 }
 
-function execute(
-  cluster: ClusterApi,
-  subcommand: string,
-  words: readonly string[],
-  reply: Reply,
-): void {
+function execute(cluster: ClusterApi, subcommand: string, words: readonly string[], reply: Reply): void {
   const request = parseRequest(subcommand, words);
   if (request === undefined) throw new Error(`CLUSTER ${subcommand} has no request parser`);
   const answer = isRefusal(request) ? request : cluster.ask(request);

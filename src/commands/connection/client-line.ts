@@ -3,7 +3,6 @@ import { fromUnicode } from "../../base/byte-text.ts";
 import type { Client } from "../context.ts";
 import type { CommandTable } from "../table.ts";
 
-
 /** The name and version that a client library reports with CLIENT SETINFO (Redis 7.2). */
 export interface WithLibrary {
   libraryName: string;
@@ -11,11 +10,7 @@ export interface WithLibrary {
 }
 
 /** Formats one line of CLIENT LIST as a byte string. */
-export function describeClient(
-  client: Client,
-  table: CommandTable,
-  nowMs: number,
-): string {
+export function describeClient(client: Client, table: CommandTable, nowMs: number): string {
   const row = client.lastCommand < 0 ? undefined : table.rows[client.lastCommand];
   const { buffers, traffic } = client;
   const { subscriptions } = client;

@@ -45,7 +45,7 @@ export function describe(client: ProxyClient): string {
     ["redir", client.tracking?.redirect ?? -1],
     ["resp", profile.protocol],
     ["lib-name", client.libraryName],
-["lib-ver", client.libraryVersion],
+    ["lib-ver", client.libraryVersion],
   ];
   return `${fields.map(([name, value]) => `${name}=${value}`).join(" ")}\n`;
 }

@@ -66,8 +66,7 @@ export class SlotRouting implements SlotAuthority {
   ): RouteRejection | undefined {
     const { table, keys, memory, splitSlots } = this.parts;
     const row = table.rows[id]!;
-    const isChannelOf = (command: number): boolean =>
-      table.rows[command]!.group === "pubsub";
+    const isChannelOf = (command: number): boolean => table.rows[command]!.group === "pubsub";
     let hasOnlyChannels = !isPinned;
     eachKey((_, command) => (hasOnlyChannels &&= isChannelOf(command)));
     const verdict = route(this.state, {

@@ -94,9 +94,7 @@ export class CommandObserver implements LoggedArgs {
   /** @param args default: the arguments in the argv table */
   #record(log: CommandLog, value: number, client: ClientConnection, args: LoggedArgs = this): void {
     if (value < log.threshold) return;
-    const [address, clientName] = client.isInScript
-      ? ["", ""]
-      : [client.address, client.name];
+    const [address, clientName] = client.isInScript ? ["", ""] : [client.address, client.name];
     const atSeconds = Math.floor(nowMs() / 1000);
     log.add({
       atSeconds,

@@ -337,8 +337,7 @@ export class ScriptCalls {
     const { requests } = this.parts;
     const router = this.#earlierRouter ?? this.parts.router;
     const rejection = router.route(id, argc, client);
-    if (rejection !== undefined)
-      return routingErrorText(rejection, this.parts.table.rows[id]!.fullName);
+    if (rejection !== undefined) return routingErrorText(rejection, this.parts.table.rows[id]!.fullName);
     const slot = router.pinnedSlot(id, client) ?? requests.memory.u32[SLOT]!;
     if (slot === NO_SLOT || slot === this.#slot || this.#permissions.allowsCrossSlot) return undefined;
     if (this.#slot !== NO_SLOT) return router.bindsKeys ? CROSS_SLOT : undefined;

@@ -158,15 +158,40 @@ function createInfo(
   const sections: Sections = {
     ...processSections(config, tls, status, shutdown),
     ...peerSections({
-blockedClients, blocking, clients, cluster, config, hold: lower.settings?.hold, pubsub, replication, sentinel, tracking, transactions,
+      blockedClients,
+      blocking,
+      clients,
+      cluster,
+      config,
+      hold: lower.settings?.hold,
+      pubsub,
+      replication,
+      sentinel,
+      tracking,
+      transactions,
     }),
     ...seriesSections({ config, keys, stats, table }),
     Memory: () => memoryFields(memoryUsage.memoryStats(), { config, functions, slotMigrations, stats }),
     Persistence: () => persistenceFields({ aof, changes, conditions, persistence, replica }),
-    Threads: () => [["io_thread_0", { clients: clients.count, reads: stats.totals.reads, writes: stats.totals.writes }]],
+    Threads: () => [
+      ["io_thread_0", { clients: clients.count, reads: stats.totals.reads, writes: stats.totals.writes }],
+    ],
     Hotkeys: () => hotKeys.infoFields(),
     Search: () => searchFields(maintenance),
-    Stats: () => statsFields({ acl, changes, commandLogs, defrag, eviction, keys, migration, pubsub, stats, table, tracking }),
+    Stats: () =>
+      statsFields({
+        acl,
+        changes,
+        commandLogs,
+        defrag,
+        eviction,
+        keys,
+        migration,
+        pubsub,
+        stats,
+        table,
+        tracking,
+      }),
   };
   return new Info(config, sections, maintenance);
 }

@@ -1,6 +1,17 @@
 // Clients that are blocked on keys. Keys are served in the order in which they became ready, and the clients
 // of a key in the order in which they blocked. Serving starts after the request or transaction has finished.
-import { CLASS_READY, EVENT_READY, EVENT_STREAM_REMOVED, LOOKUP_PEEK, STATE_DB, STATE_GROWTH_WAITERS, STATE_NO_TOUCH, STATE_PROTOCOL, TYPE_NONE, TYPE_STREAM } from "../../../assembly/abi.ts";
+import {
+  CLASS_READY,
+  EVENT_READY,
+  EVENT_STREAM_REMOVED,
+  LOOKUP_PEEK,
+  STATE_DB,
+  STATE_GROWTH_WAITERS,
+  STATE_NO_TOUCH,
+  STATE_PROTOCOL,
+  TYPE_NONE,
+  TYPE_STREAM,
+} from "../../../assembly/abi.ts";
 import { byteText } from "../../base/byte-text.ts";
 import { hasSlot, type SlotBitmap } from "../../base/slot-bitmap.ts";
 import type { BlockedRequest } from "../../cluster/route.ts";
@@ -249,7 +260,8 @@ export class BlockedKeys implements Blocking {
   #poll(): void {
     for (const { database, keys, want } of this.#polled) {
       const key = keys[0]!; // checking one key checks the whole request
-      if (this.#admitsWrite(database, key)) this.signalReady({ kind: EVENT_READY + want.type, database, key });
+      if (this.#admitsWrite(database, key))
+        this.signalReady({ kind: EVENT_READY + want.type, database, key });
     }
   }
 

@@ -173,11 +173,7 @@ export class NodePubSub implements PubSub {
       for (const name of connection.subscriptions?.[kind] ?? []) this.#remove(connection, kind, name);
   }
 
-  publish(
-    kind: "channel" | "shard",
-    channel: Uint8Array,
-    payload: Uint8Array,
-  ): number {
+  publish(kind: "channel" | "shard", channel: Uint8Array, payload: Uint8Array): number {
     if (!this.#hasSubscriptions(kind)) return 0;
     const patterns = this.#matching(kind, channel, 0, channel.length);
     return this.#publish(kind, byteText(channel), patterns, payload, 0, payload.length);

@@ -24,10 +24,7 @@ import { payload, text } from "../../support/rdb/rdbforms.ts";
 import { IS_LONG_RUN, repetitions, variants } from "../../support/repetitions.ts";
 
 const scope = fileScope();
-const [source, target] = await Promise.all([
-  startDeployment(scope),
-  startDeployment(scope),
-]);
+const [source, target] = await Promise.all([startDeployment(scope), startDeployment(scope)]);
 const RULES = `${READ_ONLY_RULES} +info +function|list -dump`;
 /** Makes every value of more than a few elements large. */
 const IN_PIECES = { largeValueBytes: 200 };

@@ -124,10 +124,7 @@ test("replicas of every version apply the writes of slotmesh", async () => {
 for (const peer of PEERS) {
   test.skipIf(!hasPeer(peer))(`slotmesh applies the replication stream and the AOF of ${peer}`, async () => {
     const logging = { ...FLAGS, appendonly: "yes", appendfsync: "no", "auto-aof-rewrite-percentage": 0 };
-    const [server, ...servers] = await Promise.all([
-      startPeer(scope, peer, logging),
-      startOurs(),
-    ]);
+    const [server, ...servers] = await Promise.all([startPeer(scope, peer, logging), startOurs()]);
     const master = await server.connect();
     const replicas = await Promise.all(servers.map((replica) => attachReplica(replica, server)));
     await run(master, ACCEPTED_BY_PEERS);

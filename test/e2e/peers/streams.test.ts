@@ -169,7 +169,7 @@ for (const [name, isMissing, startReplica] of variants(REPLICAS, 0)) {
         ...FLAGS,
         "cluster-enabled": "yes",
         "cluster-solo": "yes",
-        });
+      });
       const master = await server.connect();
       const replica = await attachReplica(await startReplica(), server);
       for (const policy of ["ACKED", "DELREF"]) {

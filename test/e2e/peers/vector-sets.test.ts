@@ -26,9 +26,7 @@ const scope = fileScope();
 type Start = (options?: StartOptions) => Promise<Server>;
 const redis: Start = (options) => startPeer(scope, "redis", {}, options);
 const slotmesh: Start = (options) =>
-  subjectIsRedis()
-    ? redis(options)
-    : startSlotmesh(scope, { "cluster-enabled": "no" }, options);
+  subjectIsRedis() ? redis(options) : startSlotmesh(scope, { "cluster-enabled": "no" }, options);
 
 /** Returns sets whose graphs have been through removals and updates. */
 async function fill(client: Client, random: Random): Promise<ModelSet[]> {

@@ -18,7 +18,7 @@ const FLAGS = {
   "tls-cluster": "yes",
   "tls-replication": "yes",
   "tls-auth-clients-user": "CN",
-  };
+};
 let master: Server;
 
 function aclFile(changes: Readonly<Record<string, string | undefined>> = {}): string {

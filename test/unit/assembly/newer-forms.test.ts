@@ -57,8 +57,7 @@ test("LMOVEM and its records move what a model does", () =>
         expect(call(replica, "PEXPIRETIME", key)).toBe(call(master, "PEXPIRETIME", key));
       }
     }
-  }),
-);
+  }));
 
 test("SUNIONCARD and SDIFFCARD count what SUNION and SDIFF return", () =>
   seeded((random) => {

@@ -10,25 +10,21 @@ import { tempDir } from "../../support/temp.ts";
 
 const scope = fileScope();
 
-test("the requests succeed and leave nothing behind",
-  async () => {
-    const dir = tempDir(scope);
-    const scratch = new ScratchNode(
-      configure(["--dir", dir, "--appendonly", "yes"]),
-    );
-    const { clients, domain, layers, memory } = scratch.node;
-    scope.defer(() => domain.abort());
-    const runRounds = async (count: number): Promise<number> => {
-      for (let round = 0; round < count; round++) for (const _ of scratch.runRound(3)) await untilSoon();
-      return memory.usedBytes;
-    };
-    const firstBytes = await runRounds(VARIANTS);
-    // A capped stream takes a few kilobytes.
-    expect((await runRounds(10 * VARIANTS)) - firstBytes).toBeLessThan(16_384);
-    const { stats, table } = layers.base;
-    expect(stats.totals.errorReplies).toBe(0);
-    expect(stats.calls[table.named("publish")!.id]).toBe(3 * 11 * VARIANTS);
-    expect(clients.count).toBe(0);
-    expect(readdirSync(dir)).toEqual([]);
-  },
-);
+test("the requests succeed and leave nothing behind", async () => {
+  const dir = tempDir(scope);
+  const scratch = new ScratchNode(configure(["--dir", dir, "--appendonly", "yes"]));
+  const { clients, domain, layers, memory } = scratch.node;
+  scope.defer(() => domain.abort());
+  const runRounds = async (count: number): Promise<number> => {
+    for (let round = 0; round < count; round++) for (const _ of scratch.runRound(3)) await untilSoon();
+    return memory.usedBytes;
+  };
+  const firstBytes = await runRounds(VARIANTS);
+  // A capped stream takes a few kilobytes.
+  expect((await runRounds(10 * VARIANTS)) - firstBytes).toBeLessThan(16_384);
+  const { stats, table } = layers.base;
+  expect(stats.totals.errorReplies).toBe(0);
+  expect(stats.calls[table.named("publish")!.id]).toBe(3 * 11 * VARIANTS);
+  expect(clients.count).toBe(0);
+  expect(readdirSync(dir)).toEqual([]);
+});

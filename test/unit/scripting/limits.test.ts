@@ -26,11 +26,7 @@ test("a node keeps the 500 newest scripts of EVAL, and all of SCRIPT LOAD", () =
   }
   expect(peer.ask("INFO", "memory")).toContain("number_of_cached_scripts:502\r");
   expect(node.layers.base.stats.totals.evictedScripts).toBe(102);
-  expect([loaded, loadedLater, unused].map((code) => isCached(peer, code))).toEqual([
-    true,
-    true,
-    false,
-  ]);
+  expect([loaded, loadedLater, unused].map((code) => isCached(peer, code))).toEqual([true, true, false]);
   expect([peer.ask("EVAL", unused, 0), isCached(peer, unused)]).toEqual([":-4\r\n", true]);
 });
 

@@ -1,14 +1,7 @@
 // TDIGEST.MIN, TDIGEST.MAX and TDIGEST.INFO, which never compress the digest.
 import { REFUSED_OUT_OF_MEMORY } from "../../../abi";
 import { recordOf } from "../../../kinds/extended";
-import {
-  MAX_LINE_BYTES,
-  Reply,
-  replyInteger,
-  replyMap,
-  replyDouble,
-  replySimple,
-} from "../../../wire/reply";
+import { MAX_LINE_BYTES, Reply, replyInteger, replyMap, replyDouble, replySimple } from "../../../wire/reply";
 import { findForRead } from "../../request";
 import { Digest } from "../digest";
 import { isDigest, refuseKey } from "./key";

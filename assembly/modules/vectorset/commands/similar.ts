@@ -116,8 +116,7 @@ function replyNearest(search: NearestSearch, flags: i32): i32 {
     const element = set.element(Candidates.id(search.result(i)));
     if (!replyItem(element.name)) return REFUSED_OUT_OF_MEMORY;
     if (isMap && flags == (WITH_SCORES | WITH_ATTRIBUTES)) replyArray(2);
-    if (flags & WITH_SCORES)
-      replyDouble(1 - <f64>set.dissimilarity(Candidates.distance(search.result(i))));
+    if (flags & WITH_SCORES) replyDouble(1 - <f64>set.dissimilarity(Candidates.distance(search.result(i))));
     if (flags & WITH_ATTRIBUTES && !replyItem(element.attributes)) return REFUSED_OUT_OF_MEMORY;
   }
   return 0;

@@ -87,7 +87,10 @@ export class LongScripts {
 
   /** TIME is constant until the script is busy. */
   #advanceTime(now: number): void {
-    if (this.#client !== undefined && now - this.#startMs >= Math.min(this.#thresholdMs, MAX_CONSTANT_TIME_MS))
+    if (
+      this.#client !== undefined &&
+      now - this.#startMs >= Math.min(this.#thresholdMs, MAX_CONSTANT_TIME_MS)
+    )
       this.#client.scriptTimeUs = undefined;
   }
 

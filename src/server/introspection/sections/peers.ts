@@ -7,7 +7,15 @@ import type { Parts } from "../parts.ts";
 import { PINNED_DATABASES_FIELD } from "../../../engine/pinned-slots.ts";
 
 interface PeerParts extends Parts<
-  "blockedClients" | "blocking" | "clients" | "cluster" | "config" | "pubsub" | "replication" | "sentinel" | "tracking"
+  | "blockedClients"
+  | "blocking"
+  | "clients"
+  | "cluster"
+  | "config"
+  | "pubsub"
+  | "replication"
+  | "sentinel"
+  | "tracking"
 > {
   readonly hold: { readonly isOutdated: boolean } | undefined;
   readonly transactions: {
@@ -37,7 +45,8 @@ export function peerSections(parts: PeerParts): Sections<"Clients" | "Replicatio
 }
 
 function clientFields(parts: PeerParts): readonly Field[] {
-  const { blockedClients, blocking, clients, cluster, config, pubsub, replication, tracking, transactions } = parts;
+  const { blockedClients, blocking, clients, cluster, config, pubsub, replication, tracking, transactions } =
+    parts;
   const { active, largestInputBytes, largestOutputBytes } = clients.checks.totals();
   const { all, onDeletion } = blocking.keyCounts();
   return [

@@ -47,7 +47,7 @@ export function seriesSections(
           keys,
           expires,
           avg_ttl: Math.floor(averageTtlMs),
-                      subexpiry: parts.keys.expiry.expiringHashes(database),
+          subexpiry: parts.keys.expiry.expiringHashes(database),
         },
       ]),
   };

@@ -16,7 +16,7 @@ const startWith = (sim: Simulation, appendfsync: string, number = 1): Promise<Se
     appendonly: "yes",
     appendfsync,
     "auto-aof-rewrite-percentage": 0,
-    });
+  });
 
 async function ask(server: Server, requests: Pipeline): Promise<Plain[]> {
   const client = server.connect();

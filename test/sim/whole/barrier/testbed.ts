@@ -36,7 +36,7 @@ export async function startTestbed(sim: Simulation, deployment: Deployment): Pro
     appendonly: "yes",
     appendfsync: "always",
     "auto-aof-rewrite-percentage": 0,
-    };
+  };
   if (deployment === "a single server" || deployment === "a standalone replica") {
     const master = await startStandalone(sim, 1, durable);
     if (deployment === "a single server") return { sim, master, reader: master, inSync: [master] };

@@ -2,7 +2,6 @@
 import { expect } from "bun:test";
 import { attachReplica, connect, scenario, startStandalone, untilInfo } from "../steps.ts";
 
-
 scenario("INFO counts subscribed, watching and active clients", async (sim) => {
   const server = await startStandalone(sim, 1);
   for (const request of ["SUBSCRIBE c", "WATCH a b", "WATCH b c"])

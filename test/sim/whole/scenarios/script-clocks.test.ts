@@ -8,25 +8,25 @@ const NOW = "local function now() local t = redis.call('time') return t[1] * 100
 const POLL = `${NOW} redis.call('set', 'k', 'v') local start = now()
   for _ = 1, 100 do if now() - start >= 2000 then return 1 end ${luaSpin(100)} end return 0`;
 
-  for (const thresholdMs of [THRESHOLD_MS, 0]) {
-    const directives = { "busy-reply-threshold": thresholdMs };
-    scenario(`threshold ${thresholdMs}: code that polls TIME ends`, async (sim) => {
-      const server = await startStandalone(sim, 1, directives);
-      const library = `#!lua name=lib\nredis.register_function('poll', function() ${POLL} end)`;
-      await server.must("FUNCTION", "LOAD", library);
-      const client = server.connect();
-      expect(await client.pipeline([["EVAL", POLL, 0]])).toEqual([1]);
-      expect(await client.pipeline([["FCALL", "poll", 0]])).toEqual([1]);
-      expect(await client.pipeline([["MULTI"], ["EVAL", POLL, 0], ["EXEC"]])).toEqual(["OK", "QUEUED", [1]]);
-    });
-  }
+for (const thresholdMs of [THRESHOLD_MS, 0]) {
+  const directives = { "busy-reply-threshold": thresholdMs };
+  scenario(`threshold ${thresholdMs}: code that polls TIME ends`, async (sim) => {
+    const server = await startStandalone(sim, 1, directives);
+    const library = `#!lua name=lib\nredis.register_function('poll', function() ${POLL} end)`;
+    await server.must("FUNCTION", "LOAD", library);
+    const client = server.connect();
+    expect(await client.pipeline([["EVAL", POLL, 0]])).toEqual([1]);
+    expect(await client.pipeline([["FCALL", "poll", 0]])).toEqual([1]);
+    expect(await client.pipeline([["MULTI"], ["EVAL", POLL, 0], ["EXEC"]])).toEqual(["OK", "QUEUED", [1]]);
+  });
+}
 
-  scenario("no key expires during a script, and a replica gets the same times", async (sim) => {
-    const directives = { "busy-reply-threshold": THRESHOLD_MS };
-    const master = await startStandalone(sim, 1, directives);
-    const replica = await startStandalone(sim, 2, directives);
-    await attachReplica(sim, replica, master);
-    const script = `redis.call('set', 'early', 'v', 'px', 100) local start = redis.call('pexpiretime', 'early') - 100
+scenario("no key expires during a script, and a replica gets the same times", async (sim) => {
+  const directives = { "busy-reply-threshold": THRESHOLD_MS };
+  const master = await startStandalone(sim, 1, directives);
+  const replica = await startStandalone(sim, 2, directives);
+  await attachReplica(sim, replica, master);
+  const script = `redis.call('set', 'early', 'v', 'px', 100) local start = redis.call('pexpiretime', 'early') - 100
       ${luaSpin(2 * THRESHOLD_MS)}
       redis.call('set', 'a', 'v', 'px', 60000) redis.call('set', 'b', 'v') redis.call('pexpire', 'b', 60000)
       local id = redis.call('xadd', 's', '*', 'f', 'v')
@@ -34,18 +34,16 @@ const POLL = `${NOW} redis.call('set', 'k', 'v') local start = now()
       return {redis.call('get', 'early'), redis.call('pttl', 'early'), redis.call('pttl', 'a'),
         isLate(redis.call('pexpiretime', 'a') - 60000), isLate(redis.call('pexpiretime', 'b') - 60000),
         isLate(id:match('%d+'))}`;
-    expect(await master.call("EVAL", script, 0)).toEqual(
-      ["v", 100, 60_000, 0, 0, 0],
-    );
-    expect(await master.call("GET", "early")).toBeNull();
-    await untilCaughtUp(sim, replica, master);
-    for (const request of [
-      ["PEXPIRETIME", "a"],
-      ["PEXPIRETIME", "b"],
-      ["XRANGE", "s", "-", "+"],
-    ])
-      expect(await replica.call(...request)).toEqual(await master.call(...request));
-  });
+  expect(await master.call("EVAL", script, 0)).toEqual(["v", 100, 60_000, 0, 0, 0]);
+  expect(await master.call("GET", "early")).toBeNull();
+  await untilCaughtUp(sim, replica, master);
+  for (const request of [
+    ["PEXPIRETIME", "a"],
+    ["PEXPIRETIME", "b"],
+    ["XRANGE", "s", "-", "+"],
+  ])
+    expect(await replica.call(...request)).toEqual(await master.call(...request));
+});
 
 scenario("TIME is constant until the script is busy", async (sim) => {
   const server = await startStandalone(sim, 1, {

@@ -31,18 +31,15 @@ async function claim(server: Server, minIdleMs: number): Promise<{ id: string; i
   return entries.map(([id, , idleMs]) => ({ id, idleMs }));
 }
 
-  scenario(
-    "CLAIM unblocks when an entry becomes idle or is released",
-    async (sim) => {
-      const server = await startStandalone(sim, 1);
-      await deliverTwo(server);
-      expect((await claim(server, 3000))[0]!.idleMs).toBeWithin(3000, 3200);
-      const blocked = claim(server, 1e9);
-      await untilInfo(sim, server, "clients", "blocked_clients", "1");
-      await server.must("XNACK", KEY, "g", "FAIL", "IDS", 1, 2);
-      expect(await blocked).toMatchObject([{ id: "2-0" }]);
-    },
-  );
+scenario("CLAIM unblocks when an entry becomes idle or is released", async (sim) => {
+  const server = await startStandalone(sim, 1);
+  await deliverTwo(server);
+  expect((await claim(server, 3000))[0]!.idleMs).toBeWithin(3000, 3200);
+  const blocked = claim(server, 1e9);
+  await untilInfo(sim, server, "clients", "blocked_clients", "1");
+  await server.must("XNACK", KEY, "g", "FAIL", "IDS", 1, 2);
+  expect(await blocked).toMatchObject([{ id: "2-0" }]);
+});
 
 scenario("a blocked CLAIM does not write while writes are paused", async (sim) => {
   const server = await startStandalone(sim, 1);

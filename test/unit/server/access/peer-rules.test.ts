@@ -35,30 +35,25 @@ test("database rules survive ACL SAVE and ACL LOAD", () => {
   );
 });
 
-test(
-  "saving a list of commands grants no newer commands", () => {
-    const older = commandTable.rows.filter(
-      ({ command, subcommands }) =>
-        subcommands.length === 0 &&
-        !command.flags.includes("module") &&
-        Number.parseFloat(command.since) <= 7,
-    );
-    const node = nodeWith(older.map(({ fullName }) => `+${fullName}`).join(" "));
-    const peer = new Peer(node);
-    expect(peer.ask("ACL", "SAVE") + peer.ask("ACL", "LOAD")).toBe("+OK\r\n+OK\r\n");
-    const { allowed } = node.clients.users.get("app")!.rules.selectors[0].commands;
-    expect(commandTable.rows.filter(({ id }) => allowed[id] === 1)).toEqual(older);
-  },
-);
+test("saving a list of commands grants no newer commands", () => {
+  const older = commandTable.rows.filter(
+    ({ command, subcommands }) =>
+      subcommands.length === 0 && !command.flags.includes("module") && Number.parseFloat(command.since) <= 7,
+  );
+  const node = nodeWith(older.map(({ fullName }) => `+${fullName}`).join(" "));
+  const peer = new Peer(node);
+  expect(peer.ask("ACL", "SAVE") + peer.ask("ACL", "LOAD")).toBe("+OK\r\n+OK\r\n");
+  const { allowed } = node.clients.users.get("app")!.rules.selectors[0].commands;
+  expect(commandTable.rows.filter(({ id }) => allowed[id] === 1)).toEqual(older);
+});
 
 test("ACL LOAD keeps the clients of a remaining user", () => {
-    const node = nodeWith("+get");
-    const app = new Peer(node);
-    app.must("AUTH", "app", "x");
-    new Peer(node).must("ACL", "LOAD");
-    expect(app.isClosed).toBe(false);
-  },
-);
+  const node = nodeWith("+get");
+  const app = new Peer(node);
+  app.must("AUTH", "app", "x");
+  new Peer(node).must("ACL", "LOAD");
+  expect(app.isClosed).toBe(false);
+});
 
 test("PFMERGE without sources needs permission for its destination", () => {
   const peer = new Peer(nodeWith("resetkeys ~mine +pfmerge"));

@@ -43,7 +43,9 @@ test("a node that has slots enforces the cluster restrictions, with or without c
     const peer = new Peer(node);
     expect(peer.ask("CLUSTER", "ADDSLOTSRANGE", 0, 16383)).toBe("+OK\r\n");
     expect(peer.ask("MGET", "a", "b")).toBe(CROSSSLOT);
-    expect(peer.ask("SORT", "list", "BY", "*")).toBe("-ERR BY option of SORT denied in Cluster mode when keys formed by the pattern may be in different slots.\r\n");
+    expect(peer.ask("SORT", "list", "BY", "*")).toBe(
+      "-ERR BY option of SORT denied in Cluster mode when keys formed by the pattern may be in different slots.\r\n",
+    );
     const script = "#!lua flags=no-cluster\nreturn 1";
     expect(peer.ask("EVAL", script, 0)).toContain("Can not run script on cluster, 'no-cluster' flag is set.");
   }

@@ -28,8 +28,7 @@ export interface ReplayedShard {
 }
 
 /** The source may have accepted strings of any length. */
-const SETTINGS =
-  "--cluster-enabled no --proto-max-bulk-len 4gb --loglevel warning --logfile log";
+const SETTINGS = "--cluster-enabled no --proto-max-bulk-len 4gb --loglevel warning --logfile log";
 
 class FileReplay extends AofReplay {
   protected onTruncated(validBytes: number): void {
