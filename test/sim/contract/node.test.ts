@@ -139,7 +139,7 @@ scenario("above maxmemory, every change is refused, or every value is evicted", 
 });
 
 scenario("every value is migrated key by key, and back in an atomic migration", async (sim) => {
-  const cluster = await startCluster(sim, { masters: 2, directives: {} });
+  const cluster = await startCluster(sim, { masters: 2 });
   const [other, owner] = cluster.servers as [Server, Server];
   const replica = await addReplica(cluster, owner);
   const state = await create(owner);
