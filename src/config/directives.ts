@@ -40,7 +40,7 @@ import {
   memory,
   string,
   withSubstitute,
-  only,
+  soleValue,
 } from "./kinds.ts";
 import {
   databaseNumbers,
@@ -266,7 +266,7 @@ const keyspace = {
   "zset-max-listpack-entries": count(128, 0, LONG_MAX, alias("zset-max-ziplist-entries")),
   "zset-max-listpack-value": row(memory(), "64", alias("zset-max-ziplist-value")),
   /** slotmesh only. */
-  "compat-version": row(only("8", NO_OTHER_VERSION), "8", HIDDEN_IGNORED),
+  "compat-version": row(soleValue("8", NO_OTHER_VERSION), "8", HIDDEN_IGNORED),
   /** Payloads are always fully validated. */
   "sanitize-dump-payload": row(choice("no", "yes", "clients"), "no"),
 };

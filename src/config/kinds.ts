@@ -197,7 +197,7 @@ export function choice<const W extends string>(...options: readonly W[]): Kind<W
 }
 
 /** The only value that is left of a choice. */
-export function only<const W extends string>(value: W, refusal: string): Kind<W> {
+export function soleValue<const W extends string>(value: W, refusal: string): Kind<W> {
   return {
     parse(words) {
       if (single(words) !== value) throw new ConfigError(refusal);

@@ -60,7 +60,7 @@ export class ScriptRuntime {
     discard: () => void,
     adapt: (L: Pointer, lua: Lua) => void = () => {},
   ) {
-    const callArgs = callArguments.get(parts) ?? new CallArguments(parts.requests, parts.host);
+    const callArgs = callArguments.get(parts) ?? new CallArguments(parts.requests);
     callArguments.set(parts, callArgs);
     const limitBytes = (): number => parts.limitBytes();
     try {

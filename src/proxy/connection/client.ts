@@ -171,7 +171,7 @@ export class ProxyClient implements ConnectionHandler, ReplyOutlet, RequestHandl
   }
 
   onRequest(): void {
-    const { requests, args, commands, settings } = this.pool;
+    const { requests, args, commands } = this.pool;
     const { table } = commands;
     const id = table.resolve(requests.bytes, requests.u32, requests.argv, requests.count);
     const row = (this.lastCommand = id === UNKNOWN ? undefined : table.rows[id]);

@@ -7,7 +7,6 @@ import type { RequestArena } from "../../engine/request-memory.ts";
 import { LUA_TNUMBER, LUA_TSTRING, type Pointer } from "../lua/c-api.ts";
 import type { Lua } from "../lua/lua.ts";
 import { COPY_OVERRUN_BYTES, copyWords } from "../lua/word-copy.ts";
-import type { ScriptHost } from "../script-host.ts";
 
 const ARGC = STATE_ARGC >> 2;
 const INITIAL_CAPACITY = 4096;
@@ -41,10 +40,7 @@ export class CallArguments {
    */
   readonly #outgrown: number[] = [];
 
-  constructor(
-    private readonly requests: RequestArena,
-    private readonly host: ScriptHost,
-  ) {}
+  constructor(private readonly requests: RequestArena) {}
 
   /**
    * Copies all values on the stack of `L` into the argv table. Returns the reason for a failure, or undefined

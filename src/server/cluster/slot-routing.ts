@@ -9,7 +9,6 @@ import {
 } from "../../cluster/route.ts";
 import { flagBit } from "../../commands/flags.ts";
 import type { CommandTable } from "../../commands/table.ts";
-import type { Config } from "../../config/config.ts";
 import { LOOKUP_PEEK, type Keys } from "../../engine/keys.ts";
 import type { Memory } from "../../engine/memory.ts";
 import { ReplyError } from "../../resp/errors.ts";
@@ -20,7 +19,6 @@ import type { SplitSlots } from "../persistence/split-slots.ts";
 import type { RouteRejection, SlotAuthority, SlotRequest } from "../execution/router.ts";
 
 export interface SlotRoutingParts {
-  readonly config: Config;
   readonly table: CommandTable;
   readonly keys: Keys;
   readonly memory: Memory;

@@ -83,7 +83,6 @@ export function createExecution(lower: LowerLayers): ExecutionLayer {
 
   const errors = new RequestErrors({
     args,
-    config,
     observer,
     output,
     replies,

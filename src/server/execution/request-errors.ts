@@ -7,9 +7,7 @@ import type { CommandObserver } from "./observer.ts";
 import type { NodeTransactions } from "./transactions.ts";
 import type { Parts } from "./parts.ts";
 
-interface RequestErrorsParts extends Parts<
-  "table" | "args" | "config" | "replies" | "output" | "stats" | "tracking"
-> {
+interface RequestErrorsParts extends Parts<"table" | "args" | "replies" | "output" | "stats" | "tracking"> {
   readonly observer: CommandObserver;
   readonly transactions: NodeTransactions;
 }
@@ -18,7 +16,7 @@ export class RequestErrors {
   constructor(private readonly parts: RequestErrorsParts) {}
 
   rejectUnknown(client: ClientConnection): void {
-    const { table, args, config, replies, stats, tracking } = this.parts;
+    const { table, args, replies, stats, tracking } = this.parts;
     // An HTTP request: a web page may have tricked a browser into connecting.
     if (args.is(0, "POST") || args.is(0, "HOST:"))
       return client.close(

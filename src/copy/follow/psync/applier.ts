@@ -5,7 +5,8 @@
 // expired on the target. A recopied key is ahead of the stream, so its commands up to that point are skipped.
 import { joinBytes } from "../../../base/copies.ts";
 import { EXEC, MULTI } from "../../../log/record-stream.ts";
-import { ID_TOO_SMALL, IDMP_NO_ENTRY, ReplyError } from "../../../resp/errors.ts";
+import { ReplyError } from "../../../resp/errors.ts";
+import { ID_TOO_SMALL, IDMP_NO_ENTRY } from "../../../resp/stream-errors.ts";
 import type { ReplyValue } from "../../../resp/reply-reader.ts";
 import type { TargetWriter } from "../../target/writer.ts";
 import type { Databases } from "../databases.ts";

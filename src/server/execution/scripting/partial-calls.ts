@@ -96,7 +96,7 @@ export class PartialCalls {
 
   /** Returns the argument index of each pattern that selects keys. Undefined stands for all keys. */
   #patternsOf(row: Row): readonly (number | undefined)[] {
-    const { args, config } = this.parts;
+    const { args } = this.parts;
     // Scripts call INFO without a section to read the version.
     if (isInfo(row))
       return Array.from({ length: args.count }, (_, i) => args.is(i, "KEYSPACE")).includes(true)

@@ -216,7 +216,7 @@ export class NodeScripting implements Scripting, ScriptHost {
     keyCount: number,
     isNewlyLoaded = false,
   ): void {
-    const { args, changes, replies, reply } = this.parts;
+    const { changes, replies, reply } = this.parts;
     const client = connectionOf(ctx.client);
     const { calls } = this;
     calls.authorize(client, code.flags, isReadOnly);
