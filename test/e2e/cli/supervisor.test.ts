@@ -7,7 +7,7 @@ import { clusterInfo, info, nodesOf, type NodeLine, untilAgreed } from "../../su
 import { eventually } from "../../support/eventually.ts";
 import { freePortRun } from "../../support/ports.ts";
 import { type Child, spawn } from "../../support/process.ts";
-import { MAIN, redisCli, ROOT, startRedis7 } from "../../support/servers.ts";
+import { MAIN, redisCli, ROOT, startRedis } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 
 function isAlive(pid: number): boolean {
@@ -179,7 +179,7 @@ describe("slotmesh cluster", () => {
   test("a port in use gives a clear error and leaves no node running", async () => {
     const ports = await portRun(4);
     const [firstPort] = ports;
-    await startRedis7(scope, {}, { port: firstPort + 2 });
+    await startRedis(scope, {}, { port: firstPort + 2 });
     const child = start([MAIN, "cluster"], ports);
     const ended = await child.exited;
     expect(ended.code).toBe(1);

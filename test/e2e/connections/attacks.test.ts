@@ -7,7 +7,7 @@ import { Client } from "../../support/client.ts";
 import { info } from "../../support/cluster.ts";
 import { eventually } from "../../support/eventually.ts";
 import { encodeRequest } from "../../support/resp.ts";
-import { type Server, startRedis7, startSubject } from "../../support/servers.ts";
+import { type Server, startRedis, startSubject } from "../../support/servers.ts";
 
 const MIB = 1024 * 1024;
 /**
@@ -85,7 +85,7 @@ describe("misbehaving clients", () => {
 
   test("a protocol error reaches a client that has sent another 100 KB, as in Redis", async () => {
     server = await startSubject(scope);
-    const redis = await startRedis7(scope);
+    const redis = await startRedis(scope);
     const repliesFrom = async (port: number): Promise<string> => {
       const socket = connect({ port, host: "127.0.0.1" });
       scope.defer(() => void socket.destroy());
@@ -119,7 +119,7 @@ describe("misbehaving clients", () => {
 
   test("oversized requests from unauthenticated clients are rejected, as in Redis", async () => {
     server = await startSubject(scope, { requirepass: "pw" }, { password: "pw" });
-    const redis = await startRedis7(scope, { requirepass: "pw" }, { password: "pw" });
+    const redis = await startRedis(scope, { requirepass: "pw" }, { password: "pw" });
     const attempts = [
       "*11\r\n",
       "*2\r\n$3\r\nGET\r\n$16385\r\n",
@@ -143,7 +143,7 @@ describe("misbehaving clients", () => {
 
   test("CONFIG SET applies request size limits to existing connections, as in Redis", async () => {
     server = await startSubject(scope);
-    const redis = await startRedis7(scope);
+    const redis = await startRedis(scope);
     const answers = await Promise.all(
       [server, redis].map(async (each) => {
         const [operator, client, waiting] = [

@@ -10,7 +10,7 @@ import { repetitions, variants } from "../../support/repetitions.ts";
 import { attachReplica, untilCaughtUp } from "../../support/replication/replication.ts";
 import { encodeRequest } from "../../support/resp.ts";
 import { SOCKET_RUNTIMES } from "../../support/install/runtimes.ts";
-import { type Flags, type Server, startSlotmesh, startRedis7 } from "../../support/servers.ts";
+import { type Flags, type Server, startSlotmesh, startRedis } from "../../support/servers.ts";
 
 const scope = fileScope();
 
@@ -98,7 +98,7 @@ describe.each(variants(SOCKET_RUNTIMES, 0))("under %s", (runtime) => {
   });
 
   test("the proxy delivers every write that queued up for paused shards", async () => {
-    const shards = await Promise.all([startRedis7(scope), startRedis7(scope)]);
+    const shards = await Promise.all([startRedis(scope), startRedis(scope)]);
     const proxy = await startProxy(scope, { servers: serverLines(shards) }, { runtime });
     const [client, observer] = [await proxy.connect(), await proxy.connect()];
     // The proxy allows a client more requests in flight if its replies have been small, so request many small
@@ -123,7 +123,7 @@ describe.each(variants(SOCKET_RUNTIMES, 0))("under %s", (runtime) => {
   test.each(variants([CHUNK_BYTES - 10, 8 * MIB], 0))(
     "the proxy keeps replies of %d bytes intact and in order for a client that reads late",
     async (length) => {
-      const shards = await Promise.all([startRedis7(scope), startRedis7(scope)]);
+      const shards = await Promise.all([startRedis(scope), startRedis(scope)]);
       const proxy = await startProxy(scope, { servers: serverLines(shards) }, { runtime });
       const [client, direct] = [await proxy.connect(), await shards[0].connect()];
       const count = Math.ceil(QUEUED_BYTES / length);

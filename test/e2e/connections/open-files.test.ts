@@ -15,7 +15,7 @@ import {
   ownAllSlots,
   type Server,
   startSlotmesh,
-  startRedis7,
+  startRedis,
   startSubject,
   type StartOptions,
 } from "../../support/servers.ts";
@@ -96,7 +96,7 @@ describe.if(isLinux)("open files", () => {
       ];
     };
     const ours = await startSubject(scope, {}, { openFiles: 256 });
-    const redis = await startRedis7(scope, {}, { openFiles: 256 });
+    const redis = await startRedis(scope, {}, { openFiles: 256 });
     const [found, expected] = [await repliesOf(ours), await repliesOf(redis)];
     expect(found).toEqual(expected);
     expect(found[0]).toEqual(["maxclients", "224"]);
@@ -230,7 +230,7 @@ describe.if(isLinux)("open files", () => {
   });
 
   test("a proxy reserves enough file descriptors to reconnect to a restarted shard", async () => {
-    const shard = await startRedis7(scope);
+    const shard = await startRedis(scope);
     const proxy = await startProxy(scope, { servers: serverLines([shard]) }, { openFiles: 256 });
     const [client, waiter] = await Promise.all([proxy.connect(), proxy.connect()]);
     await client.ok("SET", "key", 1);
@@ -252,7 +252,7 @@ describe.if(isLinux)("open files", () => {
     );
     expect(await client.ask("BLPOP", "list", 1)).toBe("-ERR max number of clients reached");
     await shard.stop("SIGKILL");
-    await startRedis7(scope, {}, { port: shard.port });
+    await startRedis(scope, {}, { port: shard.port });
     const isReached = async (): Promise<boolean> => (await client.ask("GET", "key")) === null;
     await eventually(isReached, "the shard replies again");
   });

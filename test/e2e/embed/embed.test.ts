@@ -9,7 +9,7 @@ import { Client } from "../../support/client.ts";
 import { clusterInfo, info, nodesOf } from "../../support/cluster.ts";
 import { eventually } from "../../support/eventually.ts";
 import { freePort, freePortRun } from "../../support/ports.ts";
-import { redisCli, startRedis7 } from "../../support/servers.ts";
+import { redisCli, startRedis } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 
 const scope = fileScope();
@@ -77,7 +77,7 @@ describe("startServer", () => {
   });
 
   test("rejects a port in use and invalid configuration with the reason", async () => {
-    const taken = await startRedis7(scope);
+    const taken = await startRedis(scope);
     await expect(startServer({ port: taken.port })).rejects.toThrow(StartError);
     await expect(startServer({ port: taken.port })).rejects.toThrow(/Address already in use/);
     await expect(startServer({ config: { maxmemori: "1gb" } })).rejects.toThrow(/did you mean 'maxmemory'/);
@@ -175,7 +175,7 @@ describe("startCluster", () => {
     await expect(startCluster({ masters: 0 })).rejects.toThrow(/masters must be a whole number from 1/);
     await expect(startCluster({ replicas: 1.5 })).rejects.toThrow(/replicas must be/);
     const port = await freePortRun(2);
-    await startRedis7(scope, {}, { port: port + 1 });
+    await startRedis(scope, {}, { port: port + 1 });
     await expect(startCluster({ masters: 2, replicas: 0, port })).rejects.toThrow(/Address already in use/);
     expect(await isReachable(port)).toBe(false);
   });
@@ -183,7 +183,7 @@ describe("startCluster", () => {
   test("a failed start does not constrain the next cluster in the same directory", async () => {
     const dir = tempDir(scope);
     const port = await freePortRun(4);
-    const other = await startRedis7(scope, {}, { port: port + 3 });
+    const other = await startRedis(scope, {}, { port: port + 3 });
     await expect(startCluster({ masters: 4, replicas: 0, port, dir })).rejects.toThrow(/already in use/);
     await other.child.stop();
     await expectReady(await started(startCluster({ masters: 2, replicas: 1, dir })), 2, 1);

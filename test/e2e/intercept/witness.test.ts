@@ -8,7 +8,7 @@ import { startWitness } from "../../support/intercept/witness.ts";
 import { freePort } from "../../support/ports.ts";
 import { run } from "../../support/process.ts";
 import { longTest, variants } from "../../support/repetitions.ts";
-import { ROOT, startRedis7 } from "../../support/servers.ts";
+import { ROOT, startRedis } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 import { TestCa } from "../../support/tls.ts";
 
@@ -61,7 +61,7 @@ describe.each([...ALL_RUNTIMES])("under %s", (runtime) => {
   test("client libraries and TLS connections reach only the servers in realServers", async () => {
     const tlsPort = await freePort();
     const { flags } = new TestCa(tempDir(scope)).issue("server");
-    const real = await startRedis7(scope, { ...flags, "tls-port": tlsPort, "tls-auth-clients": "no" });
+    const real = await startRedis(scope, { ...flags, "tls-port": tlsPort, "tls-auth-clients": "no" });
     const variables = { PORT: String(real.port), TLS_PORT: String(tlsPort), CA: flags["tls-ca-cert-file"] };
     const { output } = await runProgram([...launcherOf(runtime), "real-servers.mjs"], variables);
     expect(output).toMatch(/^(.*was refused.*\n){2}done\n$/);

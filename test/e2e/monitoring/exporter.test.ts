@@ -5,7 +5,7 @@ import { fileScope } from "../../support/cleanup.ts";
 import { eventually } from "../../support/eventually.ts";
 import { freePort } from "../../support/ports.ts";
 import { spawn } from "../../support/process.ts";
-import { type Server, startSlotmesh, startRedis7 } from "../../support/servers.ts";
+import { type Server, startSlotmesh, startRedis } from "../../support/servers.ts";
 
 const scope = fileScope();
 const EXPORTER = "prometheus-redis-exporter";
@@ -55,7 +55,7 @@ test.skipIf(!isInstalled)(
   "the exporter reports the same metrics for slotmesh and Redis",
   async () => {
     const [theirs, ours] = [
-      await scrapeMetrics(await startRedis7(scope)),
+      await scrapeMetrics(await startRedis(scope)),
       await scrapeMetrics(await startSlotmesh(scope, { "cluster-enabled": "no" })),
     ];
     expect(names(ours)).toEqual(names(theirs));
@@ -97,7 +97,7 @@ test.skipIf(!isInstalled)(
     const server = await startSlotmesh(scope, flags);
     await (
       await server.connect()
-    ).ok("REPLICAOF", "127.0.0.1", (await startRedis7(scope, { "repl-diskless-sync-delay": 3600 })).port);
+    ).ok("REPLICAOF", "127.0.0.1", (await startRedis(scope, { "repl-diskless-sync-delay": 3600 })).port);
     const exported = await scrapeMetrics(server);
     const served = parseMetrics(await (await fetch(`http://127.0.0.1:${port}/metrics`)).text());
     const missing = names(exported).filter((name) => !names(served).includes(name));

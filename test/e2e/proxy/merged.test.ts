@@ -9,7 +9,7 @@ import { Client } from "../../support/client.ts";
 import { eventually } from "../../support/eventually.ts";
 import { parseInfo } from "../../support/info.ts";
 import { startInProcessProxy } from "../../support/proxy/proxy.ts";
-import { startRedis7 } from "../../support/servers.ts";
+import { startRedis } from "../../support/servers.ts";
 
 const scope = fileScope();
 const SMALL = { masters: 2, replicas: 0 };
@@ -67,7 +67,7 @@ test("INFO has the masters' totals, and omits them while a master is stalled or 
 });
 
 test("INFO omits the keyspace while a master is loading its data", async () => {
-  const server = await startRedis7(scope, {
+  const server = await startRedis(scope, {
     "key-load-delay": 10_000,
     "loading-process-events-interval-bytes": 1024,
     rdbcompression: "no",

@@ -28,7 +28,7 @@ import {
 } from "../../support/replication/sentinels.ts";
 import { tempDir } from "../../support/temp.ts";
 import { printable } from "../../support/resp.ts";
-import { MAIN, redisCli, ROOT, startRedis7 } from "../../support/servers.ts";
+import { MAIN, redisCli, ROOT, startRedis } from "../../support/servers.ts";
 
 const scope = fileScope();
 /** Pause between writes, so that the load does not starve the servers and sentinels of CPU time. */
@@ -104,7 +104,7 @@ test("when a master dies under load, its shard recovers after the Sentinel failo
 });
 
 test("requests to a hung shard time out without delaying requests to other shards", async () => {
-  const shards = await Promise.all([0, 1].map(() => startRedis7(scope)));
+  const shards = await Promise.all([0, 1].map(() => startRedis(scope)));
   const proxy = await startProxy(scope, { timeout: 4000, servers: serverLines(shards) });
   const [slow, quick] = await keysOf(shards, proxy.port);
   const [waiter, other, listener] = await Promise.all([0, 1, 2].map(() => proxy.connect()));
@@ -119,7 +119,7 @@ test("requests to a hung shard time out without delaying requests to other shard
 });
 
 test("requests to a dead shard fail at once, and the proxy reconnects when the shard restarts", async () => {
-  const shards = await Promise.all([0, 1].map(() => startRedis7(scope)));
+  const shards = await Promise.all([0, 1].map(() => startRedis(scope)));
   const proxy = await startProxy(scope, { servers: serverLines(shards) });
   const keys = await keysOf(shards, proxy.port);
   const client = await proxy.connect();
@@ -133,7 +133,7 @@ test("requests to a dead shard fail at once, and the proxy reconnects when the s
   const sha = await client.text("SCRIPT", "LOAD", "return redis.call('get', KEYS[1])");
   expect(await client.ask("SCRIPT", "EXISTS", sha)).toEqual([1]);
   expect(await client.ask("EVALSHA", sha, 1, keys[1]!)).toBe("1");
-  await startRedis7(scope, {}, { port, dir });
+  await startRedis(scope, {}, { port, dir });
   await eventually(
     async () => (await client.reply("GET", keys[0]!)).value.kind === "null",
     "the shard replies again",
@@ -141,7 +141,7 @@ test("requests to a dead shard fail at once, and the proxy reconnects when the s
 });
 
 test("the proxy reloads a changed configuration file without disconnecting clients", async () => {
-  const shards = await Promise.all([0, 1].map(() => startRedis7(scope)));
+  const shards = await Promise.all([0, 1].map(() => startRedis(scope)));
   const proxy = await startProxy(scope, { servers: serverLines(shards.slice(0, 1)) });
   const client = await proxy.connect();
   await client.ok("SET", "key", "at the first");
@@ -176,7 +176,7 @@ test("the proxy reloads a changed configuration file without disconnecting clien
 });
 
 test("the stats port serves statistics and a health check", async () => {
-  const shards = await Promise.all([0, 1].map(() => startRedis7(scope)));
+  const shards = await Promise.all([0, 1].map(() => startRedis(scope)));
   const statsPort = await freePort();
   const proxy = await startProxy(scope, { stats_port: statsPort, servers: serverLines(shards) });
   const client = await proxy.connect();
@@ -211,7 +211,7 @@ test("the stats port serves statistics and a health check", async () => {
 });
 
 test("ioredis, node-redis and redis-benchmark work as they do with a single server", async () => {
-  const shards = await Promise.all([0, 1, 2].map(() => startRedis7(scope)));
+  const shards = await Promise.all([0, 1, 2].map(() => startRedis(scope)));
   const proxy = await startProxy(scope, { hash_tag: "{}", servers: serverLines(shards) });
   const first = new Redis(proxy.port, { lazyConnect: true });
   const second = createClient({ url: `redis://127.0.0.1:${proxy.port}`, RESP: 3 });
@@ -405,7 +405,7 @@ test.skipIf(!hasNutcracker)(
   "after a Sentinel failover, docs/operators/sentinel/nutcracker.sh reconfigures Twemproxy and the slotmesh proxy finds the new master itself",
   async () => {
     const servers = await startReplicated(scope, ["redis", "redis"]);
-    const other = await startRedis7(scope);
+    const other = await startRedis(scope);
     const line = `127.0.0.1:${servers[0]!.port}:1 ${MASTER}`;
     const twemproxy = await startNutcracker(scope, [{ servers: [line, `127.0.0.1:${other.port}:1 other`] }]);
     const script = join(tempDir(scope), "reconfigure.sh");
@@ -440,7 +440,7 @@ test.skipIf(!hasNutcracker)(
 );
 
 test("several workers share the port, and a killed worker is replaced", async () => {
-  const shards = await Promise.all([0, 1].map(() => startRedis7(scope)));
+  const shards = await Promise.all([0, 1].map(() => startRedis(scope)));
   const statsPort = await freePort();
   const proxy = await startProxy(scope, { workers: 2, stats_port: statsPort, servers: serverLines(shards) });
   const pids = new Set<number>();

@@ -7,7 +7,7 @@ import { fileScope } from "../../support/cleanup.ts";
 import { eventually } from "../../support/eventually.ts";
 import { startInProcessProxy } from "../../support/proxy/proxy.ts";
 import { loopback, type RestClient, startRest } from "../../support/rest-client.ts";
-import { startRedis7, startSlotmesh } from "../../support/servers.ts";
+import { startRedis, startSlotmesh } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 import { TestCa } from "../../support/tls.ts";
 
@@ -154,7 +154,7 @@ test("a read-only token cannot list keys, also not through a script or notificat
 });
 
 test("a read-only token runs no script on a server that does not restrict scripts", async () => {
-  const writer = await startRest(scope, loopback((await startRedis7(scope)).port));
+  const writer = await startRest(scope, loopback((await startRedis(scope)).port));
   const call = ["EVALSHA_RO", await writer.must("SCRIPT", "LOAD", "return redis.call('KEYS', '*')"), 0];
   expect(await writer.must(...call)).toEqual([]);
   const reader = await writer.as({ readOnly: true });
@@ -244,7 +244,7 @@ test("discovery names the permission that it lacks", async () => {
 test("HTTPS in front of a TLS server, whose renamed commands stay unreachable", async () => {
   const certificate = new TestCa(tempDir(scope)).issue();
   const config = ["rename-command SELECT pick", 'rename-command EXEC ""'];
-  const server = await startRedis7(scope, {}, { tls: certificate, config });
+  const server = await startRedis(scope, {}, { tls: certificate, config });
   const context = new TlsContext(certificate.files);
   const { url, token } = await startRest(
     scope,

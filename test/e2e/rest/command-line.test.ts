@@ -10,7 +10,7 @@ import { slotmesh, TESTED_RUNTIME } from "../../support/install/runtimes.ts";
 import { freePort, freePortRun } from "../../support/ports.ts";
 import { type Child, run, spawn } from "../../support/process.ts";
 import { variants } from "../../support/repetitions.ts";
-import { type Server, startRedis7 } from "../../support/servers.ts";
+import { type Server, startRedis } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 import { TestCa } from "../../support/tls.ts";
 
@@ -24,7 +24,7 @@ type Environment = Readonly<Record<string, string>>;
 
 let server: Server;
 beforeAll(async () => {
-  server = await startRedis7(scope);
+  server = await startRedis(scope);
   const client = await server.connect();
   await client.ok("ACL", "SETUSER", "app", "on", ">two words", "~app:*", "+@all");
   await client.ok("CONFIG", "SET", "requirepass", "secret");
@@ -154,7 +154,7 @@ test("waits for its server, and opens its port only once every token is valid", 
       START_TIMEOUT_MS,
     );
   expect((await interrupted.stop()).code).toBe(0);
-  await startRedis7(scope, {}, { port });
+  await startRedis(scope, {}, { port });
   const ping = (): Promise<Response> => fetch(`http://127.0.0.1:${httpPort}/ping?_token=${tokens.at(-1)}`);
   expect(await (await eventually(ping)).text()).toBe('{"result":"PONG"}');
 });

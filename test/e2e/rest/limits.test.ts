@@ -4,7 +4,7 @@ import type { RestServerOptions } from "../../../src/http/rest/options.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { eventually } from "../../support/eventually.ts";
 import { loopback, type RestClient, startRest } from "../../support/rest-client.ts";
-import { type Server, startRedis7 } from "../../support/servers.ts";
+import { type Server, startRedis } from "../../support/servers.ts";
 
 const scope = fileScope();
 const CHUNKED = "Transfer-Encoding: chunked\r\n\r\n";
@@ -17,7 +17,7 @@ const untilBlocked = (): Promise<unknown> =>
   eventually(async () => String(await rest.must("INFO", "clients")).includes("blocked_clients:1"));
 
 beforeAll(async () => {
-  server = await startRedis7(scope, { "proto-max-bulk-len": "1mb" });
+  server = await startRedis(scope, { "proto-max-bulk-len": "1mb" });
   rest = await limited({});
 });
 

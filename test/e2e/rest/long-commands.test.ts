@@ -7,7 +7,7 @@ import { slotmesh, TESTED_RUNTIME } from "../../support/install/runtimes.ts";
 import { spawn } from "../../support/process.ts";
 import { variants } from "../../support/repetitions.ts";
 import { loopback, type RestClient, startRest } from "../../support/rest-client.ts";
-import { type Server, startRedis7 } from "../../support/servers.ts";
+import { type Server, startRedis } from "../../support/servers.ts";
 
 const scope = fileScope();
 /** More words than a request decodes at once. */
@@ -17,7 +17,7 @@ const VALUES = Array.from({ length: COUNT }, (_, n) => (n % 1000 === 0 ? `é\n"$
 let server: Server;
 let cluster: EmbeddedCluster;
 beforeAll(async () => {
-  server = await startRedis7(scope);
+  server = await startRedis(scope);
   cluster = await startCluster({ masters: 2, replicas: 0, config: { "cluster-node-timeout": 120_000 } });
   scope.defer(() => cluster.stop());
 });

@@ -7,12 +7,12 @@ import { eventually } from "../../support/eventually.ts";
 import { hasPeer, PEERS, startPeer } from "../../support/peers.ts";
 import { variants } from "../../support/repetitions.ts";
 import { loopback, type RestClient, startRest } from "../../support/rest-client.ts";
-import { startRedis7, startSlotmesh } from "../../support/servers.ts";
+import { startRedis, startSlotmesh } from "../../support/servers.ts";
 
 const scope = fileScope();
 const SERVERS = [
   ["slotmesh", () => startSlotmesh(scope)] as const,
-  ["redis-server", () => startRedis7(scope)] as const,
+  ["redis-server", () => startRedis(scope)] as const,
   ...PEERS.filter(hasPeer).map((peer) => [peer, () => startPeer(scope, peer)] as const),
 ];
 

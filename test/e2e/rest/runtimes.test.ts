@@ -6,7 +6,7 @@ import { RUNTIMES, slotmesh } from "../../support/install/runtimes.ts";
 import { type Child, spawn } from "../../support/process.ts";
 import { variants } from "../../support/repetitions.ts";
 import { RawHttp } from "../../support/rest-client.ts";
-import { startRedis7 } from "../../support/servers.ts";
+import { startRedis } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 import { TestCa } from "../../support/tls.ts";
 
@@ -26,7 +26,7 @@ describe.each(variants(CASES, 1, 3, 4))("on %s with %s", (runtime, protocol) => 
   let ask: (...command: string[]) => Promise<string>;
 
   beforeAll(async () => {
-    const server = await startRedis7(scope);
+    const server = await startRedis(scope);
     const client = await server.connect();
     const certificate = protocol === "HTTPS" ? new TestCa(tempDir(scope)).issue() : undefined;
     const tls = certificate

@@ -10,7 +10,7 @@ import { startProxy } from "../../support/proxy/proxy.ts";
 import { startSentinel } from "../../support/replication/sentinels.ts";
 import { encodeRequest } from "../../support/resp.ts";
 import { loopback, RawHttp, startRest } from "../../support/rest-client.ts";
-import { type Server, startRedis7, startSlotmesh } from "../../support/servers.ts";
+import { type Server, startRedis, startSlotmesh } from "../../support/servers.ts";
 
 const MIB = 1024 * 1024;
 const NO_AUTH = "-NOAUTH Authentication required.\r\n";
@@ -112,7 +112,7 @@ test("a node stops reading behind a paused AUTH, and later runs all that follows
 });
 
 test("concurrent health checks of the proxy share one PING", async () => {
-  const shard = await startRedis7(scope);
+  const shard = await startRedis(scope);
   const statsPort = await freePort();
   await startProxy(scope, { servers: [`${shard.address}:1`], stats_port: statsPort });
   const operator = await shard.connect();

@@ -8,7 +8,7 @@ import { freePort } from "../../support/ports.ts";
 import { run } from "../../support/process.ts";
 import { commandOf, RUNTIMES } from "../../support/install/runtimes.ts";
 import { variants } from "../../support/repetitions.ts";
-import { ROOT, startRedis7 } from "../../support/servers.ts";
+import { ROOT, startRedis } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 import { TestCa } from "../../support/tls.ts";
 import { Fixture, HOST, TIMEOUT_MS, until } from "../../unit/io/tls/fixture.ts";
@@ -35,7 +35,7 @@ test("CommandLink connects to redis-server, and reports a rejected certificate",
   const other = new TestCa(tempDir(scope), { commonName: "other" }).issue().files;
   const { caCertFile } = files;
   const port = await freePort();
-  await startRedis7(scope, { ...flags, "tls-port": port });
+  await startRedis(scope, { ...flags, "tls-port": port });
   const ping = (settings: TlsSettings): Promise<string> =>
     withLink(CommandLink.open({ host: HOST, port, tls: new TlsContext(settings) }, TIMEOUT_MS), (link) =>
       link.text("PING"),

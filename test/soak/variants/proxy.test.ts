@@ -8,7 +8,7 @@ import { startCluster } from "../../support/cluster.ts";
 import { run } from "../../support/process.ts";
 import { hasRedisPy, PYTHON } from "../../support/libraries/python.ts";
 import { serverLines, startProxy } from "../../support/proxy/proxy.ts";
-import { startRedis7 } from "../../support/servers.ts";
+import { startRedis } from "../../support/servers.ts";
 
 const scope = fileScope();
 
@@ -42,7 +42,7 @@ print("all well")
 test.skipIf(!hasRedisPy)(
   "redis-py works through the proxy as it does with a single server",
   async () => {
-    const shards = await Promise.all([0, 1, 2].map(() => startRedis7(scope)));
+    const shards = await Promise.all([0, 1, 2].map(() => startRedis(scope)));
     const proxy = await startProxy(scope, { hash_tag: "{}", servers: serverLines(shards) });
     const { output } = await run([PYTHON, "-c", SCRIPT, String(proxy.port)]);
     expect(output).toBe("all well\n");

@@ -1,12 +1,12 @@
 // A real redis-server at an address that a test intercepts. It counts the bytes that escape the interception.
 import { execFileSync } from "node:child_process";
 import type { Scope } from "../cleanup.ts";
-import { startRedis7 } from "../servers.ts";
+import { startRedis } from "../servers.ts";
 
 const INFO_REQUEST = "*1\r\n$4\r\nINFO\r\n";
 
 export async function startWitness(scope: Scope) {
-  const { port } = await startRedis7(scope);
+  const { port } = await startRedis(scope);
   const call = (...words: string[]) => String(execFileSync("redis-cli", ["-p", String(port), ...words]));
   call("CONFIG", "RESETSTAT");
   return {

@@ -6,12 +6,12 @@ import { fileScope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
 import { bytesOf, Keyspace } from "../../support/engine/keyspace.ts";
 import { Random, seeded } from "../../support/random.ts";
-import { startRedis7 } from "../../support/servers.ts";
+import { startRedis } from "../../support/servers.ts";
 
 const scope = fileScope();
 let redis: Client;
 beforeAll(async () => {
-  redis = await (await startRedis7(scope)).connect();
+  redis = await (await startRedis(scope)).connect();
 }, 60_000);
 
 const KEY_BYTES = [97, 98, 99, 65, 66, 91, 93, 94, 45, 92, 42, 63, 0, 200, 128, 255];

@@ -11,13 +11,13 @@ import { redisBenchmark } from "../../../bench/peers/redis-benchmark.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
 import { encodeRequest } from "../../support/resp.ts";
-import { startRedis7 } from "../../support/servers.ts";
+import { startRedis } from "../../support/servers.ts";
 
 const scope = fileScope();
 let port: number;
 let client: Client;
 beforeAll(async () => {
-  const server = await startRedis7(scope);
+  const server = await startRedis(scope);
   port = server.port;
   client = await server.connect();
   await client.ok("SET", "text", "-ERR in a value\r\n-ERR again");

@@ -25,12 +25,12 @@ import { InProcess } from "../../support/engine/inprocess.ts";
 import { type Random, seeded } from "../../support/random.ts";
 import { repetitions } from "../../support/repetitions.ts";
 import { type Argument, printRequest } from "../../support/resp.ts";
-import { startRedis7 } from "../../support/servers.ts";
+import { startRedis } from "../../support/servers.ts";
 
 const scope = fileScope();
 let redis: Client;
 beforeAll(async () => {
-  redis = await (await startRedis7(scope)).connect();
+  redis = await (await startRedis(scope)).connect();
 }, 60_000);
 
 type Count = readonly [hits: number, misses: number];

@@ -8,13 +8,13 @@ import { bareNode, Peer } from "../../support/node.ts";
 import { type Random, seeded } from "../../support/random.ts";
 import { repetitions } from "../../support/repetitions.ts";
 import { plain } from "../../support/resp.ts";
-import { startRedis7 } from "../../support/servers.ts";
+import { startRedis } from "../../support/servers.ts";
 
 const scope = fileScope();
 const peer = new Peer(bareNode(scope));
 let redis: Client;
 beforeAll(async () => {
-  redis = await (await startRedis7(scope)).connect();
+  redis = await (await startRedis(scope)).connect();
 }, 60_000);
 
 const NOT_A_FLOAT = "-ERR value is not a valid float";

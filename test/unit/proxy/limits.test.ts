@@ -5,15 +5,15 @@ import { eventually } from "../../support/eventually.ts";
 import { serverLines, startInProcessProxy } from "../../support/proxy/proxy.ts";
 import { encodeRequest } from "../../support/resp.ts";
 import { startScriptedServer } from "../../support/connections/scripted-server.ts";
-import { startRedis7 } from "../../support/servers.ts";
+import { startRedis } from "../../support/servers.ts";
 
 const scope = fileScope();
 const VALUE = "x".repeat(100_000);
 const NAMES = Array.from({ length: 20 }, (_, i) => `${i}${VALUE}`);
-let started: ReturnType<typeof startRedis7> | undefined;
+let started: ReturnType<typeof startRedis> | undefined;
 
 async function setUp(moreServers: readonly string[] = []) {
-  const shard = await (started ??= startRedis7(scope));
+  const shard = await (started ??= startRedis(scope));
   const servers = [...serverLines([shard]), ...moreServers];
   const limits = { client_input_limit: "1mb", client_output_limit: "1mb" };
   const proxy = await startInProcessProxy(scope, { servers, ...limits });

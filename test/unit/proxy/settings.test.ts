@@ -149,6 +149,7 @@ test.each([
     "line 4: 'hash_tag' must be '{}' in a pool with 'cluster'",
   ],
   [pool("read_from: replica"), "proxy.yml, line 3: 'read_from' requires 'cluster'"],
+  [pool("compat_version: 7.0"), "line 3: slotmesh always replies like Redis 8: remove this setting"],
   [pool("sentinels: 127.0.0.1:26379"), "'sentinels' must be a list"],
   [pool("sentinel_auth: secret"), "proxy.yml, line 3: 'sentinel_auth' requires 'sentinels'"],
   [
@@ -181,4 +182,8 @@ test.each([
   [`${pool()}\nb:\n  listen: 127.0.0.1:1\n  servers: [h:1:1]`, "the pools a and b have the same 'listen'"],
 ])("%j: %s", (text, fault) => {
   expect(() => read(text)).toThrow(fault);
+});
+
+test("compat_version 8 is accepted without effect", () => {
+  expect(read(pool("compat_version: 8"))).toEqual(read(pool()));
 });

@@ -8,14 +8,14 @@ import { Log } from "../../../src/io/serving/log.ts";
 import { FixedShards } from "../../../src/proxy/upstream/fixed-shards.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { eventually } from "../../support/eventually.ts";
-import { startRedis7 } from "../../support/servers.ts";
+import { startRedis } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 
 const scope = fileScope();
 const TIMEOUT_MS = 200;
 
 test("a shard that replied during a stall of the proxy does not time out and is not ejected", async () => {
-  const server = await startRedis7(scope);
+  const server = await startRedis(scope);
   const [settings] = readSettings(
     `a:
   listen: 127.0.0.1:1

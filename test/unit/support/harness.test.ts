@@ -14,7 +14,7 @@ import { compareState } from "../../conformance/harness/state.ts";
 import { compareStream, type Pair, report } from "../../conformance/harness/stream.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { type Reply, ReplyReader } from "../../support/resp.ts";
-import { startRedis7 } from "../../support/servers.ts";
+import { startRedis } from "../../support/servers.ts";
 
 function reply(wire: string): Reply {
   const reader = new ReplyReader();
@@ -76,8 +76,8 @@ describe("sequences of requests", () => {
   let pair: Pair;
   beforeAll(async () => {
     const [a, b] = await Promise.all([
-      startRedis7(scope),
-      startRedis7(scope, { "proto-max-bulk-len": 1024 * 1024 }),
+      startRedis(scope),
+      startRedis(scope, { "proto-max-bulk-len": 1024 * 1024 }),
     ]);
     pair = { theirs: await a.connect(), ours: await b.connect() };
   });

@@ -7,7 +7,7 @@ import { eventually } from "../../support/eventually.ts";
 import { freePort, freePortRun, MAX_WORKERS, namePorts, rangeOf } from "../../support/ports.ts";
 import { run, spawn } from "../../support/process.ts";
 import { Random, seeded } from "../../support/random.ts";
-import { redisCli, startRedis7 } from "../../support/servers.ts";
+import { redisCli, startRedis } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 
 test("the same seed gives the same random numbers, and another seed gives different ones", () => {
@@ -78,7 +78,7 @@ test("a child process's output, exit code and termination by signal are reported
 
 test("closing the scope stops servers and removes their directories", async () => {
   const scope = new Scope();
-  const server = await startRedis7(scope);
+  const server = await startRedis(scope);
   const loose = tempDir(scope);
   expect(await redisCli(["-p", server.port, "echo", "hello"])).toBe("hello\n");
   await scope.close();
@@ -89,13 +89,13 @@ test("closing the scope stops servers and removes their directories", async () =
 
 test("a server that cannot start throws an error with its output", async () => {
   const scope = new Scope();
-  await expect(startRedis7(scope, { "no-such-directive": 1 })).rejects.toThrow(/no-such-directive/);
+  await expect(startRedis(scope, { "no-such-directive": 1 })).rejects.toThrow(/no-such-directive/);
   await scope.close();
 });
 
 test("a client reads replies, splits writes at any byte and detects a closed connection", async () => {
   const scope = new Scope();
-  const server = await startRedis7(scope);
+  const server = await startRedis(scope);
   const client = await server.connect({ protocol: 3 });
   await client.ok("SET", "key", Buffer.of(0, 13, 10, 255));
   expect((await client.reply("GET", "key")).raw.toString("latin1")).toBe("$4\r\n\x00\r\n\xff\r\n");

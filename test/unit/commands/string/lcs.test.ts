@@ -6,12 +6,12 @@ import { fileScope } from "../../../support/cleanup.ts";
 import type { Client } from "../../../support/client.ts";
 import { type Random, seeded } from "../../../support/random.ts";
 import { plain } from "../../../support/resp.ts";
-import { startRedis7 } from "../../../support/servers.ts";
+import { startRedis } from "../../../support/servers.ts";
 
 const scope = fileScope();
 let redis: Client;
 beforeAll(async () => {
-  redis = await (await startRedis7(scope)).connect();
+  redis = await (await startRedis(scope)).connect();
 }, 60_000);
 
 const letters = (random: Random): Buffer => {
