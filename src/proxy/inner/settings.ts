@@ -33,7 +33,6 @@ export const innerPoolSettings = (name: string): PoolSettings => ({
   fansOut: true,
   isProtected: false,
   refusesPartial: true,
-  compatVersion: "8",
   listenerTls: undefined,
   shardTls: undefined,
   sentinelTls: undefined,
