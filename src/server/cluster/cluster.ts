@@ -17,6 +17,7 @@ import type { ClusterState, ReplicationFacts } from "../../cluster/state.ts";
 import type { KnownEpochs } from "../../cluster/state/failover.ts";
 import type { ClusterApi } from "../../commands/context.ts";
 import { ConfigError } from "../../config/kinds.ts";
+import type { Config } from "../../config/config.ts";
 import { monotonicMs, soon, steadyMs, wallOffsetMs } from "../../io/clock.ts";
 import { absolute, DiskError } from "../../io/disk.ts";
 import { resolveInBackground } from "../../io/dns.ts";
@@ -59,6 +60,7 @@ const STAYS_SOLO =
   "after a restart without keys. For a single server, remove that directive, or add 'cluster-solo yes'";
 
 interface ClusterParts extends SlotRoutingParts {
+  readonly config: Config;
   readonly acl: Pick<NodeAccessControl, "users" | "usersChanged">;
   readonly bindings: BoundConnections;
   readonly replayBuffers: ReplayBuffers;
