@@ -595,7 +595,8 @@ async function unite(fixture: SlotFixture): Promise<void> {
 /** Writes values far larger than the limits of Redis's compact encodings. */
 async function fillBig(fixture: SlotFixture): Promise<void> {
   const many = Array.from({ length: 5000 }, (_, i) => `element number ${i}`);
-  const scored = many.flatMap((member, i) => [i / 3, member]);
+  // A digest covers the text of each score, and Redis 7.0 writes an inexact fraction with more digits.
+  const scored = many.flatMap((member, i) => [i / 4, member]);
   await fixture.run(
     "A",
     ["SET", fixture.key("string"), "x".repeat(1 << 20)],
