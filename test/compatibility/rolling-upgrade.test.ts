@@ -13,7 +13,7 @@ import { INSTALL_MS } from "../support/install/installs.ts";
 import { freePorts } from "../support/ports.ts";
 import { startInProcessProxy, startProxy } from "../support/proxy/proxy.ts";
 import { type Flags, redisCli, type Server, startSlotmesh } from "../support/servers.ts";
-import { TEST_TIMEOUT_MS } from "../support/timeouts.ts";
+import { DETECTION_MS, TEST_TIMEOUT_MS } from "../support/timeouts.ts";
 
 const scope = fileScope();
 
@@ -22,7 +22,7 @@ const FLAGS = {
   "cluster-pinned-databases": "yes",
   appendonly: "yes",
   appendfsync: "always",
-  "cluster-node-timeout": 2000,
+  "cluster-node-timeout": DETECTION_MS,
 };
 /** Longer than the default of `cluster-manual-failover-timeout`. */
 const FAILOVER_ATTEMPT_MS = 12_000;
@@ -142,7 +142,7 @@ test.skipIf(!hasCommit(UPGRADED_RELEASE)).each<[string, Flags]>([
   async (way, newFlags) => {
     const { startServer: startEarlier } = await earlierRelease();
     const password = "secret";
-    const timing = { "cluster-node-timeout": 2000 };
+    const timing = { "cluster-node-timeout": DETECTION_MS };
     const ports = await freePorts(3);
     const addresses = ports.map((port) => `127.0.0.1:${port}`);
     const servers = await Promise.all(ports.map((port) => startEarlier(scope, timing, { port, password })));
