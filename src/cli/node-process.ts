@@ -22,17 +22,14 @@ import {
   setProcessTitle,
   SAME_SIGNAL_MS,
 } from "../io/process.ts";
-import { areTricksEnabled } from "../io/runtime-tricks.ts";
-import { runtime, runtimeName } from "../io/runtime.ts";
+import { runtime } from "../io/runtime.ts";
 import {
-  canNotifySystemd,
   type ServiceManager,
   serviceManager,
   notifySystemd,
   notifyUpstart,
 } from "../io/service-manager.ts";
 import { isLoopbackBind } from "../io/serving/addresses.ts";
-import { StartError } from "../io/serving/start-error.ts";
 import { DiskFailure, SimulatedFailure } from "../server/base/status.ts";
 import { CRASH_EXIT_CODE } from "../server/introspection/crash-report.ts";
 import { signalRequest } from "../server/lifecycle/shutdown.ts";
@@ -77,7 +74,7 @@ export async function runNode(
 ): Promise<void> {
   const isFirst = current === undefined;
   const manager = serviceManager(config.value("supervised"));
-  if (manager === "systemd") notifySystemdLoading();
+  if (manager === "systemd") notifySystemd("STATUS=Loading the data");
   if (isFirst) enablePoller();
   const node = await makeNode(config, engine);
   const running = (current = { node, removePidFile: (): void => {}, isExitRequested: false });
@@ -219,21 +216,6 @@ function installProcessHandlers(): void {
 
 function logConfigWarnings({ config, log }: Node): void {
   for (const warning of [...config.lineWarnings, ...config.ignoredDirectiveWarnings()]) log.warn(warning);
-}
-
-/**
- * Reports the loading status to systemd before a possibly long startup. Throws a StartError if the runtime
- * cannot notify systemd, which would then wait for readiness in vain.
- */
-function notifySystemdLoading(): void {
-  if (canNotifySystemd) {
-    notifySystemd("STATUS=Loading the data");
-    return;
-  }
-  const subject = areTricksEnabled ? runtimeName : "a node with SLOTMESH_RUNTIME_TRICKS=off";
-  throw new StartError(
-    `${subject} cannot send readiness notifications to systemd: use Type=exec and --supervised no`,
-  );
 }
 
 function notifyReady({ config, log }: Node, manager: ServiceManager | undefined): void {

@@ -1,5 +1,4 @@
-// An exclusive lock between the processes of one machine. Unlike lock.ts, it needs no flock, and it notifies the
-// processes that wait for it.
+// Elects the owner of a directory among the processes of one machine, and names that owner to the others.
 //
 // A candidate creates an entry with a unique name in the lock's folder (lock-entry.ts), and then checks all other
 // entries there. It owns the lock if none has a running process. Of two candidates, the later one always finds the
@@ -15,7 +14,6 @@ import {
   findDisplacedProcess,
   findLiveEntry,
   isOwnEntry,
-  isSocketEntry,
   type LiveEntry,
   type OwnEntry,
   purposeOf,
@@ -23,7 +21,7 @@ import {
   writeEntry,
 } from "./lock-entry.ts";
 
-/** The purpose of an entry that does not compete for the lock. 0.4.0 ignores a purpose with a dot. */
+/** The purpose of an entry that does not compete for the lock. */
 const MEMBER = "open.member";
 
 /** The lock is lost if the entry at `path` is deleted. */
@@ -58,8 +56,7 @@ export async function lockDirectory(folder: string, purpose: string): Promise<Ow
       const others = candidatesIn(folder).filter((entry) => entry !== path);
       const rival = await findCandidate(others);
       if (rival !== undefined) return rival;
-      // An earlier owner may have found the socket between bind(2) and listen(2), and deleted it as stale.
-      if (!exists(path)) continue;
+      if (!exists(path)) continue; // another program is deleting the directory
       refuseRoot(path);
       isOwned = true;
       const wasAbandonedHere = others.some(isOwnEntry);
@@ -79,10 +76,9 @@ export async function lockDirectory(folder: string, purpose: string): Promise<Ow
 
 /**
  * Takes the lock again after another program has deleted the owner's entry, or replaced the directory with a copy. Resolves to false if another candidate has
- * used the gap, or if the entry was the socket. Rejects with a DiskError.
+ * used the gap. Rejects with a DiskError.
  */
 export async function restoreLock(path: string): Promise<boolean> {
-  if (isSocketEntry(path)) return false;
   problemOf(() => attempt(path, () => mkdirSync(dirname(path), { recursive: true, mode: 0o700 })));
   writeEntry(path);
   const rival = await findCandidate(candidatesIn(dirname(path)).filter((entry) => entry !== path));

@@ -1,14 +1,10 @@
-// An entry is a file in a lock's folder that stands for a running process. The process listens on a socket, so no
-// timeout decides: the kernel accepts connections for a frozen process, and refuses them once the process has exited.
+// An entry is a file in a lock's folder that stands for a running process, which has a flock on it (lock.ts). So no timeout
+// decides: a frozen process keeps its entry, a killed one loses it, and a copy of the file has no lock.
 //
-// The entry is an empty file with the name of that socket, because tools such as `fs.cp` fail on a directory that
-// contains a socket. The socket is in /tmp, or is a Windows pipe. A file in /tmp can be deleted, and macOS refuses
-// connections while its backlog is full. The node's port is the second guard in both cases.
-//
-// On Linux, the process also has a flock on the entry, for containers and services that have another /tmp. If flock or
-// /tmp is unavailable, the entry is the socket itself.
+// The process also listens on a socket in /tmp that has the entry's name. The socket wakes the waiting processes, and
+// reveals a process whose directory was deleted. The lock works without it. On Windows, the socket is a pipe, and is the lock.
 import { Buffer } from "node:buffer";
-import { readlinkSync } from "node:fs";
+import * as nodeFs from "node:fs";
 import type { Server, Socket } from "node:net";
 import { basename, dirname, join } from "node:path";
 import {
@@ -23,26 +19,28 @@ import {
 } from "./disk.ts";
 import { fs } from "./files/file-system.ts";
 import { writePrivateFile } from "./files/private-file.ts";
-import { type FileLock, isFileLocked, lockFile, releaseAbandonedLock } from "./lock.ts";
-import { essentialLibc } from "./native.ts";
+import { type FileLock, hasFlock, lockFile, releaseAbandonedLock } from "./lock.ts";
 import { randomHex } from "./random.ts";
 import { codeOf, reasonOf } from "./reason.ts";
-import { builtin, isDenoBefore, isPermitted, runtimeName } from "./runtime.ts";
+import { builtin, isPermitted, runtimeName } from "./runtime.ts";
 import { startTimeout } from "./time/real-time.ts";
-import { sendUnixDatagram } from "./unix-datagram.ts";
 
 /**
- * PURPOSE-PID-NETWORK-ID, followed by `.sock` for a socket or `.ref` for a file that names one. The ID has 6 random
- * digits, 6 for a hash of the folder's path, then 1 if the process has a flock on the entry, and then the inode of the
- * folder's parent. The IDs of 0.4.0 have only 12 random digits.
+ * PURPOSE-PID-NETWORK-ID.ref. The ID has 6 random digits, 6 for a hash of the folder's path, then 1 if the process has a flock
+ * on the entry, and then the inode of the folder's parent. Where the previous release has no flock, it writes a 0, or makes
+ * the socket itself the entry, with the ending `.sock`.
  */
 const NAME = /^([a-z.]+)-(\d+)-(\d+)-([\da-f]{1,12})([01])?([\da-f]*)\.(?:sock|ref)$/;
+const IS_WINDOWS = process.platform === "win32";
 const SOCKET_PREFIX = "slotmesh-";
 const MAX_SOCKET_PATH_BYTES = 107;
 const NETWORK_NAMESPACE = "/proc/self/ns/net";
 const UNKNOWN_NETWORK = "0";
 /** Delay before another attempt, if the process runs but accepts no connection, for example with a full backlog. */
 const RETRY_MS = 100;
+
+/** The entries that this copy of the module has created, and not yet released. */
+const created = new Set<string>();
 
 export interface OwnEntry {
   readonly path: string;
@@ -74,17 +72,16 @@ interface NameParts {
   readonly network: string;
   /** The random digits and the hash. */
   readonly id: string;
-  readonly hasFlock: boolean;
+  readonly usesFlock: boolean;
   readonly inode: string;
 }
 
 function partsOf(entry: string): NameParts {
   const [, purpose = "", processId, network = "", id = "", flock, inode = ""] = NAME.exec(basename(entry))!;
-  return { purpose, processId: Number(processId), network, id, hasFlock: flock === "1", inode };
+  return { purpose, processId: Number(processId), network, id, usesFlock: flock === "1", inode };
 }
 
-/** Returns true if the folder contains the socket of this entry, and not only its name. */
-export const isSocketEntry = (path: string): boolean => path.endsWith(".sock");
+const isSocketEntry = (path: string): boolean => path.endsWith(".sock");
 
 export const entriesIn = (folder: string): string[] =>
   listDirectory(folder)
@@ -99,16 +96,19 @@ export const isOwnEntry = (entry: string): boolean =>
 
 /** Creates an entry, which does not keep the process alive. Rejects with a DiskError. */
 export async function createEntry(folder: string, purpose: string): Promise<OwnEntry> {
-  const create = (kind: "sock" | "ref", hasFlock = false): Promise<OwnEntry> => {
-    const id = `${randomHex(3)}${hashOf(folder)}${Number(hasFlock)}${parentInodeOf(folder)}`;
-    return announce(join(folder, `${purpose}-${process.pid}-${networkId()}-${id}.${kind}`), hasFlock);
-  };
-  if (process.platform !== "linux") return await create("ref");
-  return (
-    (canUseTmp() ? await create("ref", true).catch(ignoreSystemError) : undefined) ??
-    (await create("sock").catch(ignoreSystemError)) ??
-    (await create("ref")) // a file system without sockets
-  );
+  const id = `${randomHex(3)}${hashOf(folder)}${Number(!IS_WINDOWS)}${parentInodeOf(folder)}`;
+  const path = join(folder, `${purpose}-${process.pid}-${networkId()}-${id}.ref`);
+  using stack = new DisposableStack();
+  if (IS_WINDOWS) stack.defer(await listen(path));
+  else if (canUseTmp()) stack.defer(await listen(path).catch(() => () => {}));
+  stack.defer(() => void created.delete(path));
+  created.add(path);
+  stack.adopt(writeEntry(path), (lock) => {
+    removeEntry(path);
+    lock?.release();
+  });
+  const held = stack.move();
+  return { path, release: () => held.dispose() };
 }
 
 const canUseTmp = (): boolean =>
@@ -127,13 +127,9 @@ const isAtOriginalPath = (entry: string): boolean => partsOf(entry).id.slice(6) 
 
 /** Returns true if another program has copied the entry from another directory. Its socket belongs to the original. */
 function isCopy(entry: string): boolean {
-  const { inode, hasFlock } = partsOf(entry);
-  if (inode === "") return false;
+  const { inode } = partsOf(entry);
   const actual = parentInodeOf(dirname(entry));
-  if (inode !== actual && orElse(() => readBeforeRewrite(entry), "") !== actual) return true;
-  if (!hasFlock || isAtOriginalPath(entry)) return false;
-  // A snapshot of a file system has the same inode numbers. Unlike a second mount, it does not have the flock.
-  return orElse(() => attempt(entry, () => isFileLocked(entry)), undefined) === false;
+  return inode !== "" && inode !== actual && orElse(() => readBeforeRewrite(entry), "") !== actual;
 }
 
 const isInPlace = (entry: string): boolean => orElse(() => exists(entry) && !isCopy(entry), false);
@@ -145,7 +141,8 @@ function orElse<T>(read: () => T, fallback: T): T {
   return value;
 }
 
-async function announce(path: string, needsFlock: boolean): Promise<OwnEntry> {
+/** Resolves to a function that closes the socket. Rejects with a DiskError. */
+async function listen(path: string): Promise<() => void> {
   const watchers = new Set<Socket>();
   const onWatcher = (socket: Socket): void => {
     watchers.add(socket);
@@ -153,53 +150,44 @@ async function announce(path: string, needsFlock: boolean): Promise<OwnEntry> {
     if (isInPlace(path)) socket.write("+");
   };
   const server = await withAddress<Server>(path, (address, resolve, reject) => {
-    const created = builtin("node:net").createServer(onWatcher).on("error", reject);
+    const opened = builtin("node:net").createServer(onWatcher).on("error", reject);
     // Without `exclusive`, the primary process of node:cluster would own the socket.
-    created.listen({ path: address, exclusive: true }, () => resolve(created.unref()));
+    opened.listen({ path: address, exclusive: true }, () => resolve(opened.unref()));
   });
-  let flock: FileLock | undefined;
-  const release = (): void => {
-    removeEntry(path);
-    flock?.release();
+  if (!IS_WINDOWS) problemOf(() => setMode(socketOf(path), 0o600));
+  return () => {
     server.close();
     for (const socket of watchers) socket.destroy();
   };
-  try {
-    if (process.platform !== "win32") problemOf(() => setMode(socketOf(path), 0o600));
-    if (!isSocketEntry(path)) flock = writeEntry(path);
-    if (needsFlock && flock?.isExclusive !== true)
-      throw new DiskError(path, "flock is unavailable", "ENOLCK");
-  } catch (error) {
-    release();
-    throw error;
-  }
-  return { path, release };
 }
 
 /**
- * Creates the file of an entry that names a socket. If a copy has replaced the directory, the file contains the new
- * inode. Returns the flock, if the entry has one. Throws DiskError.
+ * Creates and locks the file of an entry. If a copy has replaced the directory, the file contains the new inode. Throws
+ * DiskError.
  */
 export function writeEntry(path: string): FileLock | undefined {
-  const { hasFlock, inode } = partsOf(path);
   const actual = parentInodeOf(dirname(path));
-  writePrivateFile(path, inode === actual ? "" : actual);
-  return hasFlock ? attempt(path, () => lockFile(path)) : undefined;
-}
-
-/** Rethrows an error without a system's code, such as a missing permission of Deno. */
-function ignoreSystemError(error: unknown): undefined {
-  if (codeOf(error) === "") throw error;
+  // The file gets its name only once it is locked, or another process could find it stale.
+  const draft = `${path}.tmp`;
+  writePrivateFile(draft, partsOf(path).inode === actual ? "" : actual);
+  using onFailure = new DisposableStack();
+  onFailure.defer(() => void problemOf(() => remove(draft)));
+  // The file system of a node's worker thread opens no file while the entry is missing.
+  const lock = IS_WINDOWS ? undefined : attempt(dirname(path), () => lockFile(draft, nodeFs));
+  onFailure.defer(() => lock?.release());
+  attempt(path, () => nodeFs.renameSync(draft, path));
+  onFailure.move();
+  return lock;
 }
 
 /** Resolves to the first entry whose process is running. Rejects with a DiskError. */
 export async function findLiveEntry(entries: readonly string[]): Promise<LiveEntry | undefined> {
   for (const path of entries) {
     if (isCopy(path)) continue;
-    const { purpose, processId, network, hasFlock } = partsOf(path);
+    const { purpose, processId, network, usesFlock } = partsOf(path);
     const own = networkId();
     const isInOtherNetwork = network !== own && network !== UNKNOWN_NETWORK && own !== UNKNOWN_NETWORK;
-    const watch = (await watchSocket(path)) ?? (hasFlock ? watchFlock(path, isInOtherNetwork) : undefined);
+    const watch = await (usesFlock ? watchFlock(path) : watchSocket(path));
     if (watch !== undefined) return { path, purpose, processId, isInOtherNetwork, ...watch };
   }
   return undefined;
@@ -237,7 +225,7 @@ async function watchSocket(entry: string): Promise<Watch | undefined> {
   try {
     return await withAddress(entry, (path, resolve, reject) => {
       const socket = builtin("node:net").createConnection(path);
-      socket.on("error", (error) => reject(withBacklogCode(error, path)));
+      socket.on("error", reject);
       socket.once("connect", () =>
         resolve({
           isWatched: true,
@@ -254,17 +242,24 @@ async function watchSocket(entry: string): Promise<Watch | undefined> {
   }
 }
 
-function watchFlock(entry: string, isInOtherNetwork: boolean): Watch | undefined {
-  // A runtime that discards a program closes its sockets, but may leave its flock in this process.
-  if (isOwnEntry(entry)) problemOf(() => releaseAbandonedLock(entry));
-  const isLocked = exists(entry) && attempt(entry, () => isFileLocked(entry));
-  if (isLocked === undefined && isInOtherNetwork)
-    throw new DiskError(
-      entry,
-      "a process of another container has created it, and this system has no flock to check that process: " +
-        "stop that container, and delete this file",
-    );
-  return isLocked === true ? retryLater() : undefined;
+/** Resolves to undefined if no process has a flock on the entry. */
+async function watchFlock(entry: string): Promise<Watch | undefined> {
+  if (!isLocked(entry)) return undefined;
+  const watch = await watchSocket(entry).catch(() => undefined);
+  if (watch !== undefined) return watch;
+  // When Bun discards a program, it closes the sockets, but leaves the flock in this process.
+  if (runtimeName === "Bun" && isOwnEntry(entry) && !created.has(entry) && builtin("node:worker_threads").isMainThread)
+    problemOf(() => releaseAbandonedLock(entry));
+  return isLocked(entry) ? retryLater() : undefined;
+}
+
+function isLocked(entry: string): boolean {
+  try {
+    return hasFlock(entry);
+  } catch (error) {
+    if (codeOf(error) === "ENOENT") return false;
+    throw new DiskError(entry, reasonOf(error), codeOf(error));
+  }
 }
 
 const retryLater = (): Watch => ({
@@ -274,31 +269,11 @@ const retryLater = (): Watch => ({
   stopWatching: () => {},
 });
 
-/**
- * Bun reports the full backlog of a frozen process as ECONNREFUSED. A datagram shows the difference: it fails with
- * EPROTOTYPE as long as the socket is open.
- */
-function withBacklogCode(error: Error, address: string): Error {
-  const libc = runtimeName === "Bun" && process.platform === "linux" ? essentialLibc() : undefined;
-  const isOpen = libc !== undefined && codeOf(sendUnixDatagram(libc, address, "?")) === "EPROTOTYPE";
-  return isOpen ? Object.assign(new Error(error.message), { code: "EAGAIN" }) : error;
-}
-
 const untilClosed = (socket: Socket): Promise<void> =>
   new Promise((resolve) => {
     socket.on("error", () => {}).on("close", () => resolve());
     socket.resume().unref();
-    if (isDenoBefore("2.7")) unrefDenoConnection(socket);
   });
-
-/** These versions ignore `unref` on a Unix socket of node:net, but not on the Deno connection behind it. */
-function unrefDenoConnection(socket: Socket): void {
-  const handle = (Reflect.get(socket, "_handle") ?? {}) as Record<symbol, { unref?(): void } | undefined>;
-  const key = Object.getOwnPropertySymbols(handle).find(
-    ({ description }) => description === "kStreamBaseField",
-  );
-  if (key !== undefined) handle[key]?.unref?.();
-}
 
 /** Calls `open` with the address of an entry's socket. Rejects with a DiskError. */
 async function withAddress<T>(
@@ -322,23 +297,23 @@ const socketOf = (entry: string): string => (isSocketEntry(entry) ? entry : name
 
 /** Does not use TMPDIR, which may differ between the processes. */
 const namedSocketOf = (entry: string): string =>
-  `${process.platform === "win32" ? "\\\\.\\pipe\\" : "/tmp/"}${SOCKET_PREFIX}${basename(entry, ".ref")}`;
+  `${IS_WINDOWS ? "\\\\.\\pipe\\" : "/tmp/"}${SOCKET_PREFIX}${basename(entry, ".ref")}`;
 
-/** Deletes the entry of a process that has exited. */
+/** Deletes the entry of a process that has exited. The socket of a copied entry belongs to the original. */
 export function removeStaleEntry(entry: string): void {
-  problemOf(() => (isCopy(entry) ? remove(entry) : removeEntry(entry)));
+  problemOf(() => (isCopy(entry) || !isAtOriginalPath(entry) ? remove(entry) : removeEntry(entry)));
 }
 
 /** Deletes an entry and its socket. Ignores errors. */
 export function removeEntry(entry: string): void {
   problemOf(() => remove(entry));
-  if (!isSocketEntry(entry) && process.platform !== "win32") problemOf(() => remove(namedSocketOf(entry)));
+  if (!isSocketEntry(entry) && !IS_WINDOWS) problemOf(() => remove(namedSocketOf(entry)));
 }
 
 function networkId(): string {
   try {
     if (!isPermitted({ name: "read", path: NETWORK_NAMESPACE })) return UNKNOWN_NETWORK;
-    return /\d+/.exec(readlinkSync(NETWORK_NAMESPACE))?.[0] ?? UNKNOWN_NETWORK;
+    return /\d+/.exec(nodeFs.readlinkSync(NETWORK_NAMESPACE))?.[0] ?? UNKNOWN_NETWORK;
   } catch {
     return UNKNOWN_NETWORK; // a system without /proc
   }

@@ -1,8 +1,8 @@
-// Calls libc through FFI, for features that the runtimes do not expose. Available on Bun and Deno, but not on
-// Node.
+// Calls libc through FFI, for features that the runtimes do not expose.
 import { constants } from "node:os";
+import { codeOf, reasonOf } from "./reason.ts";
 import { areTricksEnabled } from "./runtime-tricks.ts";
-import { builtin, isPermitted, runtimeName } from "./runtime.ts";
+import { builtin, isPermitted, runtime, runtimeName } from "./runtime.ts";
 import { hasSetUpLine } from "./thread-state.ts";
 
 /** Parameter types of each function. A `buffer` is passed by address. Every function returns an int. */
@@ -13,7 +13,6 @@ const PARAMETERS = {
   getrlimit: ["i32", "buffer"],
   listen: ["i32", "i32"],
   madvise: ["u64", "u64", "i32"],
-  open: ["buffer", "i32"],
   poll: ["buffer", "u64", "i32"],
   sched_yield: [],
   sendto: ["i32", "buffer", "u64", "i32", "buffer", "i32"],
@@ -42,16 +41,28 @@ interface DenoNative {
   readonly UnsafePointerView: { getArrayBuffer(pointer: unknown, length: number): ArrayBuffer };
 }
 
+/** The part of node:ffi that is used here. */
+interface NodeNative {
+  dlopen(
+    library: string,
+    symbols: Readonly<Record<string, object>>,
+  ): { readonly functions: Readonly<Record<string, (...args: readonly unknown[]) => number>> };
+  getRawPointer(bytes: Uint8Array): bigint;
+  toArrayBuffer(pointer: unknown, length: number, copy: boolean): ArrayBuffer;
+}
+
 const LIBRARIES: Readonly<Record<string, readonly string[]>> = {
   linux: ["libc.so.6", "libc.musl-x86_64.so.1", "libc.musl-aarch64.so.1"],
   darwin: ["libSystem.dylib"],
+  freebsd: ["libc.so.7"],
 };
 
 let bun: typeof import("bun:ffi") | undefined;
+let node: NodeNative | undefined;
 const deno = (globalThis as { readonly Deno?: DenoNative }).Deno;
 
 /** Name of the libc function that returns the address of this thread's `errno`. */
-const ERRNO_FUNCTION = process.platform === "darwin" ? "__error" : "__errno_location";
+const ERRNO_FUNCTION = process.platform === "linux" ? "__errno_location" : "__error";
 
 interface Library<S extends Signatures> {
   readonly functions: Bound<S>;
@@ -61,16 +72,27 @@ interface Library<S extends Signatures> {
   readonly errno: Int32Array;
 }
 
-let loaded = areTricksEnabled ? load() : undefined;
+/** The error of the last attempt to open libc. */
+let loadError: unknown;
+let loaded = areTricksEnabled && runtimeName !== "Node" ? load() : undefined;
 
 /**
- * The libc functions, or undefined if FFI is unavailable or switched off. The library is loaded at import time,
- * because a test runner's leak detection would report a library that is opened during a test.
+ * The libc functions for the optimizations of Bun and Deno, or undefined if FFI is unavailable or switched off. The library
+ * is loaded at import time, because a test runner's leak detection would report a library that is opened during a test.
  */
 export const libc = loaded?.functions;
 
-/** Like `libc`, even if runtime tricks are off. Only for a call that protects data and has no alternative. */
+/** Like `libc`, also under Node and if runtime tricks are off. For a call that has no alternative. */
 export const essentialLibc = (): typeof libc => (loaded ??= load())?.functions;
+
+/** Explains why `essentialLibc` has returned undefined. */
+export function missingLibcReason(): string {
+  if (!isPermitted({ name: "ffi" }) || codeOf(loadError) === "ERR_ACCESS_DENIED")
+    return `${runtimeName} may not call libc: pass --allow-ffi`;
+  if (runtimeName === "Node" && node === undefined)
+    return `${runtime} has no node:ffi here: use Node 26.9 or later, without --no-experimental-ffi`;
+  return `${runtime} cannot load libc on ${process.platform}${loadError ? `: ${reasonOf(loadError)}` : ""}`;
+}
 
 /** Opens libc, and probes it: closing an invalid descriptor must return -1 and set `errno` to EBADF. */
 function load(): Library<typeof PARAMETERS> | undefined {
@@ -89,8 +111,8 @@ function find<S extends Signatures>(signatures: S): Library<S> | undefined {
   for (const library of LIBRARIES[process.platform] ?? []) {
     try {
       return open(library, signatures);
-    } catch {
-      continue; // try the next library name
+    } catch (error) {
+      loadError = error; // try the next library name
     }
   }
   return undefined;
@@ -110,6 +132,7 @@ function open<S extends Signatures>(library: string, signatures: S): Library<S> 
     const errno = bun.toArrayBuffer(symbols[ERRNO_FUNCTION]!() as ReturnType<typeof bun.ptr>, 0, 4);
     return { functions: symbols as Bound<S>, errno: new Int32Array(errno) };
   }
+  if (runtimeName === "Node") return openOnNode(library, signatures);
   if (deno === undefined || !isPermitted({ name: "ffi" })) return undefined;
   const bind = (name: string, parameters: readonly Parameter[], result: string): Functions[string] => {
     if (!hasSetUpLine())
@@ -126,6 +149,31 @@ function open<S extends Signatures>(library: string, signatures: S): Library<S> 
   return { functions: symbols as Bound<S>, errno: new Int32Array(errno) };
 }
 
+function openOnNode<S extends Signatures>(library: string, signatures: S): Library<S> | undefined {
+  const ffi = (node ??= loadNodeFfi());
+  if (ffi === undefined) return undefined;
+  const bind = (name: string, parameters: readonly Parameter[], result: string): Functions[string] => {
+    const call = ffi.dlopen(library, { [name]: { arguments: parameters, return: result } }).functions[name]!;
+    return (...args) => call(...args.map((arg, i) => (parameters[i] === "u64" ? BigInt(arg as number) : arg)));
+  };
+  const symbols = Object.entries(signatures).map(([name, types]) => [name, bind(name, types, "i32")]);
+  const errno = ffi.toArrayBuffer(bind(ERRNO_FUNCTION, [], "pointer")(), 4, false);
+  return { functions: Object.fromEntries(symbols) as Bound<S>, errno: new Int32Array(errno) };
+}
+
+/** Loading node:ffi emits an ExperimentalWarning, about which the application can do nothing. */
+function loadNodeFfi(): NodeNative | undefined {
+  // Jest gives each test file a copy of `process`.
+  const real = builtin("node:vm").runInThisContext("process") as typeof process;
+  const { emitWarning } = real;
+  real.emitWarning = () => {};
+  try {
+    return real.getBuiltinModule("node:ffi") as NodeNative | undefined;
+  } finally {
+    real.emitWarning = emitWarning;
+  }
+}
+
 /** Returns the error of the `libc` call that has just failed. Like the errors of node:fs, it has a `code`. */
 export function lastSystemError(): Error {
   const errno = loaded?.errno[0] ?? 0;
@@ -137,5 +185,6 @@ export function lastSystemError(): Error {
 /** Returns the address of a buffer, for a `u64` argument. Requires FFI. */
 export function addressOf(bytes: Uint8Array): number {
   if (bun !== undefined) return bun.ptr(bytes);
+  if (node !== undefined) return Number(node.getRawPointer(bytes));
   return Number(deno?.UnsafePointer.value(deno.UnsafePointer.of(bytes)));
 }

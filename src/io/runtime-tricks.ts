@@ -1,6 +1,6 @@
 // Decides which runtime tricks may run. A trick uses FFI or an undocumented part of the runtime, and has a
 // fallback. `SLOTMESH_RUNTIME_TRICKS=off` selects the fallbacks.
-// Uses of internals that protect data or access ignore the variable: file locks without the `flock` program,
+// Uses of internals that protect data or access ignore the variable: file locks,
 // F_FULLFSYNC, a certificate's verification result, and the lock and worker of `openServer`.
 import { isPermitted, runtime, runtimeName, type RuntimeName } from "./runtime.ts";
 import { StartError } from "./serving/start-error.ts";

@@ -1,7 +1,9 @@
 // Readiness notification for service managers. systemd reads messages from a socket (see sd_notify(3));
 // upstart waits until the process stops itself with SIGSTOP.
-import { libc } from "./native.ts";
-import { sendUnixDatagram } from "./unix-datagram.ts";
+import { essentialLibc, missingLibcReason } from "./native.ts";
+
+const UNIX_SOCKETS = 1;
+const DATAGRAMS = 2;
 
 export type ServiceManager = "systemd" | "upstart";
 
@@ -16,18 +18,26 @@ export function serviceManager(expected: "no" | "auto" | ServiceManager): Servic
   return undefined;
 }
 
-/** True if libc can be called through FFI. The runtimes' own APIs cannot send to a Unix datagram socket. */
-export const canNotifySystemd = libc !== undefined;
-
 /**
  * Sends lines such as `READY=1` to systemd. systemd requires them to come from this process, not from a
- * child.
+ * child, and the runtimes have no API for a Unix datagram socket.
  * @returns an error message, or undefined on success
  */
 export function notifySystemd(lines: string): string | undefined {
   const name = process.env["NOTIFY_SOCKET"] ?? "";
-  if (libc === undefined) return "this runtime cannot send to NOTIFY_SOCKET";
-  return sendUnixDatagram(libc, name, lines) && `cannot send to NOTIFY_SOCKET ${name}`;
+  const libc = essentialLibc();
+  if (libc === undefined) return missingLibcReason();
+  const socket = libc.socket(UNIX_SOCKETS, DATAGRAMS, 0);
+  const [address, message] = [unixAddress(name), new TextEncoder().encode(lines)];
+  const sent = libc.sendto(socket, message, message.length, 0, address, address.length);
+  libc.close(socket);
+  return sent < 0 ? `cannot send to NOTIFY_SOCKET ${name}` : undefined;
+}
+
+/** Builds a `sockaddr_un`: the address family in native byte order, then the name. A leading @ denotes the abstract namespace. */
+function unixAddress(name: string): Uint8Array {
+  const bytes = new TextEncoder().encode(name.replace(/^@/, "\0"));
+  return new Uint8Array([...new Uint8Array(Uint16Array.of(UNIX_SOCKETS).buffer), ...bytes]);
 }
 
 /** Signals readiness to upstart by stopping this process. upstart then resumes it. */

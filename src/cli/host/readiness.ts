@@ -2,7 +2,7 @@
 import type { HostLog } from "../../admin/host/host.ts";
 import { printableLine } from "../../base/printable.ts";
 import { after, type Timer } from "../../io/clock.ts";
-import { canNotifySystemd, notifySystemd, serviceManager } from "../../io/service-manager.ts";
+import { notifySystemd, serviceManager } from "../../io/service-manager.ts";
 import { ConnectionLimit } from "../../io/serving/connection-limit.ts";
 import { answerOneRequest, formatHttpResponse, type HttpRequest } from "../../io/serving/http-response.ts";
 import { listenOnAll } from "../../io/serving/listen.ts";
@@ -28,10 +28,7 @@ export class Readiness {
   constructor(
     private readonly log: HostLog,
     private readonly readyText: string,
-  ) {
-    if (this.#hasSystemd && !canNotifySystemd)
-      log.warn("This runtime cannot notify systemd: use Type=exec, and poll /ready on --http-port.");
-  }
+  ) {}
 
   /** Serves `/ready`, `/serving` and `/live`. Rejects with a StartError. */
   async serve(hosts: readonly string[], port: number, probes: Probes): Promise<void> {
@@ -66,7 +63,7 @@ export class Readiness {
   }
 
   #notify(lines: string): void {
-    const failure = this.#hasSystemd && canNotifySystemd ? notifySystemd(lines) : undefined;
+    const failure = this.#hasSystemd ? notifySystemd(lines) : undefined;
     if (failure !== undefined) this.log.warn(`Could not notify systemd: ${failure}`);
   }
 

@@ -1,7 +1,6 @@
 // Prepares the directory for the node of a worker thread, and restricts how that thread creates files.
 import { join } from "node:path";
 import { pause } from "../../io/clock.ts";
-import { isSocketEntry } from "../../io/lock-entry.ts";
 import {
   attempt,
   exists,
@@ -15,8 +14,6 @@ import {
 import { type FileSystem, fs, replaceFileSystem } from "../../io/files/file-system.ts";
 import { lockFile, releaseAbandonedLock } from "../../io/lock.ts";
 import { StartError } from "../../io/serving/start-error.ts";
-import { recordPathOf } from "../../server/base/opened-directory.ts";
-import { warn } from "../validation/warnings.ts";
 import { LOCK_LOST, type StartMessage } from "./messages.ts";
 import { AOF_FOLDER } from "./record.ts";
 
@@ -89,8 +86,7 @@ export function makeFilesPrivate(dir: string): void {
  * Throws a StartError if the files belong to a node that the directory's lock does not exclude: a node that started
  * before the first `openServer`, a node on another machine, or a member of a cluster.
  */
-export function refuseOtherNodes({ dir, lockPath, wasAbandonedHere }: StartMessage): void {
-  const needsFlock = !exists(recordPathOf(dir)) || (process.platform === "linux" && !isSocketEntry(lockPath));
+export function refuseOtherNodes({ dir, wasAbandonedHere }: StartMessage): void {
   for (const path of NODE_LOCKS.map((name) => join(dir, name)).filter(exists)) {
     if (wasAbandonedHere) releaseAbandonedLock(path);
     const lock = attempt(path, () => lockFile(path));
@@ -99,8 +95,6 @@ export function refuseOtherNodes({ dir, lockPath, wasAbandonedHere }: StartMessa
         `${dir} is in use by a slotmesh server or by another container: stop it, or use another directory`,
       );
     lock.release();
-    if (needsFlock && !lock.isExclusive)
-      warn(`this system has no flock: make sure that no slotmesh server or other container uses ${dir}`);
   }
   const members = readBeforeRewrite(join(dir, "nodes.conf")).match(/^[\da-f]{40} /gm) ?? [];
   if (members.length > 1)

@@ -29,17 +29,14 @@ export function adoptOpenedDirectory(config: Config, dir: string): boolean {
   return true;
 }
 
-/**
- * Takes the lock in `folder` for a node that `openServer` did not start. Rejects with a StartError.
- * @param path the directory or file that the lock protects
- */
-export async function lockOrRefuse(folder: string, path: string): Promise<OwnedLock> {
-  const lock = await lockDirectory(folder, "server").catch((error: unknown) => {
+/** Takes the directory's lock for a node that `openServer` did not start. Rejects with a StartError. */
+export async function lockOrRefuse(dir: string): Promise<OwnedLock> {
+  const lock = await lockDirectory(lockFolderOf(dir), "server").catch((error: unknown) => {
     throw new StartError(`cannot use ${pathAndReasonOf(error)}`);
   });
   if (lock.kind === "owned") return lock;
   lock.stopWatching();
-  throw directoryInUse(path, lock);
+  throw directoryInUse(dir, lock);
 }
 
 export function directoryInUse(dir: string, { purpose, processId, isInOtherNetwork }: TakenLock): StartError {

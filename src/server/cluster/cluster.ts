@@ -96,8 +96,6 @@ export class Cluster implements ClusterApi, NeededFiles {
   readonly wasRecovered = new Emitter();
   readonly #machine: ClusterMachine;
   readonly bus: ClusterBus;
-  /** The path of nodes.conf, if the system cannot lock it. */
-  readonly unprotectedPaths: readonly string[];
   readonly busOutput: BusOutput;
   readonly #busPort: BusPort;
   readonly #lock: PathLock | undefined;
@@ -125,7 +123,6 @@ export class Cluster implements ClusterApi, NeededFiles {
     this.#lock = lock && new PathLock(`${this.#path}.lock`, lock);
     this.#file = new NodesFile(this.#path, isDurable);
     this.#busPortNumber = config.busPort;
-    this.unprotectedPaths = lock?.isExclusive === false ? [this.#path] : [];
     const keyspace: KeyspaceView = {
       countKeysInSlot: (slot) => keys.pinned.countInSlot(slot),
       isEmpty: () => (keys.pinned.isOn ? keys.pinned.countInStage(0) : keys.databases.size(0)) === 0,

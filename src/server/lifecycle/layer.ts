@@ -2,7 +2,7 @@
 import { StartError } from "../../io/serving/start-error.ts";
 import type { BaseLayer } from "../base/layer.ts";
 import type { OwnedLock } from "../../io/directory-lock.ts";
-import { lockFolderOf, lockOrRefuse } from "../base/opened-directory.ts";
+import { lockOrRefuse } from "../base/opened-directory.ts";
 import type { ConnectionsLayer } from "../connections/layer.ts";
 import { lazyFree } from "../writes/idle-memory.ts";
 import type { WritesLayer } from "../writes/layer.ts";
@@ -103,21 +103,7 @@ export function createLifecycle(
       { admin, aof, cluster, config, frame, persistence, replication, slotDeletions, stats },
       budgetUs,
     );
-  const releases: (() => void)[] = [];
-  const keepLock = ({ release }: OwnedLock): void => {
-    releases.push(release);
-    status.domain.own({ abort: release });
-  };
-  const lockWithoutFlock = async (paths: readonly string[]): Promise<void> => {
-    for (const path of paths) keepLock(await lockOrRefuse(`${path}.owner`, path));
-  };
-  const lockFiles = (): Promise<void> | undefined => {
-    const paths = [...(cluster?.unprotectedPaths ?? []), ...persistence.lockFiles()];
-    // A directory of `openServer` has such a lock already.
-    return paths.length === 0 || lower.base.isOpenedDirectory || status.directoryLock !== undefined
-      ? undefined
-      : lockWithoutFlock(paths);
-  };
+  let lock: OwnedLock | undefined;
   const startup: StartupParts = {
     aof,
     clients,
@@ -126,7 +112,7 @@ export function createLifecycle(
     config,
     cron,
     loadStep,
-    lockFiles,
+    lockFiles: () => persistence.lockFiles(),
     metrics,
     ports,
     replication,
@@ -136,7 +122,8 @@ export function createLifecycle(
     tlsPorts,
   };
   const lockDirectory = async (): Promise<void> => {
-    keepLock(await lockOrRefuse(lockFolderOf(lower.base.directory), lower.base.directory));
+    lock = await lockOrRefuse(lower.base.directory);
+    status.domain.own({ abort: lock.release });
     if (clients.users.default.rules.isPasswordless && !lower.base.config.loaded.has("requirepass"))
       throw new StartError(
         `openServer protects the data in ${lower.base.directory} with a password: set requirepass, or set it to "" to admit every local user`,
@@ -144,7 +131,7 @@ export function createLifecycle(
   };
   const stop = (): void => {
     stopAll(lower, metrics, shutdown);
-    for (const release of releases) release();
+    lock?.release();
   };
   return {
     shutdown,

@@ -35,8 +35,8 @@ export interface StartupParts {
   readonly sentinel: { start(): void } | undefined;
   /** Rejects with a StartError if another process uses the directory. */
   readonly lockDirectory?: () => Promise<void>;
-  /** Locks the data files. Returns a promise if that needs more than flock. Throws or rejects with a StartError. */
-  readonly lockFiles: () => Promise<void> | undefined;
+  /** Locks the data files. Throws a StartError. */
+  readonly lockFiles: () => void;
   /** Loads a part of the data. Returns true once all data is in memory. */
   readonly loadStep: (budgetUs?: number) => boolean;
 }
@@ -64,9 +64,8 @@ async function run(parts: StartupParts, onServing: () => void): Promise<void> {
   else if (parts.config.hasBucket)
     throw new StartError("bucket works only with slotmesh server and openServer");
   await domain.within(() => listen(parts));
-  const locking = domain.hasEnded ? undefined : domain.within(parts.lockFiles);
-  if (locking !== undefined) await locking;
   if (domain.hasEnded) throw new Error("the node stopped during startup");
+  domain.within(parts.lockFiles);
   if (bucket !== undefined) await loadForBucket(parts, bucket);
   const isLoaded = domain.within(() => serve(parts, bucket !== undefined));
   onServing();

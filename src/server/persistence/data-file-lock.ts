@@ -2,14 +2,12 @@
 import { DiskError } from "../../io/disk.ts";
 import { PathLock } from "../../io/files/path-lock.ts";
 import { codeOf, reasonOf } from "../../io/reason.ts";
-import { type FileLock, lockFile } from "../../io/lock.ts";
+import { type FileLock, lockFile, NO_LOCKS } from "../../io/lock.ts";
 import type { DataDirectory } from "./data-directory.ts";
 
 export class DataFileLock {
   #lock: PathLock | undefined;
   #path = "";
-  /** The locked file, if the system cannot lock it. */
-  unprotectedPath: string | undefined;
   readonly #inUse: string;
 
   constructor(
@@ -28,7 +26,6 @@ export class DataFileLock {
     this.release();
     this.#lock = new PathLock(`${path}.lock`, lock);
     this.#path = path;
-    this.unprotectedPath = lock.isExclusive ? undefined : path;
   }
 
   findChange(): string | undefined {
@@ -40,12 +37,12 @@ export class DataFileLock {
     if (this.#lock?.renew() === false) throw new DiskError(this.#path, this.#inUse);
   }
 
-  /** Throws only if another node holds the lock. Other errors surface when the file is written. */
+  /** Throws only if another node holds the lock, or if the system has no locks. Other errors surface when the file is written. */
   acquireForReading(path: string): void {
     try {
       this.acquire(path);
     } catch (error) {
-      if (!(error instanceof DiskError) || error.reason === this.#inUse) throw error;
+      if (!(error instanceof DiskError) || error.reason === this.#inUse || error.code === NO_LOCKS) throw error;
     }
   }
 
@@ -61,6 +58,7 @@ function lockBeside(path: string): FileLock | undefined {
   try {
     return lockFile(name);
   } catch (error) {
-    throw new DiskError(path, codeOf(error) === "ENOENT" ? reasonOf(error) : `${name}: ${reasonOf(error)}`);
+    const code = codeOf(error);
+    throw new DiskError(path, code === "ENOENT" ? reasonOf(error) : `${name}: ${reasonOf(error)}`, code);
   }
 }

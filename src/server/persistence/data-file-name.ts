@@ -58,7 +58,7 @@ export class DataFileName {
     const owner = this.#readOwner(record);
     if (owner !== undefined && this.#isThisNode(owner)) return true;
     if (this.hasData(this.#derive(name))) return false;
-    if (owner !== undefined && !this.#isGone(owner, name)) return false;
+    if (owner !== undefined && !this.#isGone(owner)) return false;
     if (!willWrite) return true;
     if (owner !== undefined) truncate(record, 0);
     // Of two nodes that start at the same moment, the one whose line comes first wins.
@@ -80,13 +80,13 @@ export class DataFileName {
   }
 
   /** True if the owner's config file was renamed or deleted. A node on its first start has only locked it. */
-  #isGone(configFile: string, name: string): boolean {
+  #isGone(configFile: string): boolean {
     if (exists(configFile)) return false;
     if (!exists(`${configFile}.lock`)) return true;
     try {
       const lock = lockFile(`${configFile}.lock`);
       lock?.release();
-      return lock !== undefined && (lock.isExclusive || this.hasData(name));
+      return lock !== undefined;
     } catch (error) {
       if (codeOf(error) === "") throw error;
       return false;

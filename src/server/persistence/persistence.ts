@@ -349,15 +349,14 @@ export class NodePersistence implements Persistence, NeededFiles {
     this.#fileLock.acquire(this.path);
   }
 
-  /** Chooses and locks the files at startup. Returns the paths for which the system has no lock. Throws StartError. */
-  lockFiles(): string[] {
+  /** Chooses and locks the files at startup. Throws StartError. */
+  lockFiles(): void {
     const { aof, config } = this.parts;
     this.#name.resolve(this.hasSavePoints);
     aof.files.fileName.resolve(false);
     try {
       if (this.hasSavePoints && this.path !== "") this.#fileLock.acquireForReading(this.path);
-      const locks = config.flag("appendonly") ? [this.#fileLock, aof.files.lock()] : [this.#fileLock];
-      return locks.flatMap(({ unprotectedPath }) => unprotectedPath ?? []);
+      if (config.flag("appendonly")) aof.files.lock();
     } catch (error) {
       throw error instanceof DiskError ? new StartError(`cannot use ${error.path}: ${error.reason}`) : error;
     }

@@ -2,7 +2,6 @@
 import { afterEach, expect, test } from "bun:test";
 import { fileScope } from "../../support/cleanup.ts";
 import { mustRunCli } from "../../support/copy/cli.ts";
-import { WITHOUT_FLOCK } from "../../support/embed/opener.ts";
 import { eventually } from "../../support/eventually.ts";
 import { slotmesh } from "../../support/install/runtimes.ts";
 import { type Flags, type Server, start, startRedis7, startSlotmesh } from "../../support/servers.ts";
@@ -11,8 +10,8 @@ import { tempDir } from "../../support/temp.ts";
 const scope = fileScope();
 afterEach(() => scope.close());
 
-function startIn(dir: string, flags: Flags = {}, command = slotmesh("bun")): Promise<Server> {
-  return start(scope, "slotmesh", [...command, "server"], { "warm-up": "no", ...flags }, { dir });
+function startIn(dir: string, flags: Flags = {}): Promise<Server> {
+  return start(scope, "slotmesh", [...slotmesh("bun"), "server"], { "warm-up": "no", ...flags }, { dir });
 }
 
 const get = async (server: Server): Promise<unknown> => (await server.connect()).must("GET", "key");
@@ -43,17 +42,4 @@ test.each<[string, (name: string) => Flags]>([
     await server.stop("SIGKILL");
   }
   expect(await Promise.all((await startAll()).map(get))).toEqual(names);
-});
-
-test("without flock, a second server cannot use the files until the first has ended", async () => {
-  const dir = tempDir(scope);
-  const [program, ...args] = slotmesh("node");
-  const command = [...WITHOUT_FLOCK, Bun.which(program!)!, ...args];
-  const first = await startIn(dir, {}, command);
-  await (await first.connect()).must("SET", "key", "first");
-  await expect(startIn(dir, {}, command)).rejects.toThrow(
-    `in use by a slotmesh server in process ${first.child.pid}`,
-  );
-  await first.stop("SIGKILL");
-  expect(await get(await startIn(dir, {}, command))).toBe("first");
 });

@@ -201,13 +201,17 @@ test("a daemon that crashes writes the bug report to its log", async () => {
 });
 
 describe("supervised", () => {
-  test.each(["@", ""])(
-    "systemd is notified of loading, readiness and shutdown, with socket prefix %p",
-    async (mark) => {
+  test.each([
+    ["@", "bun"],
+    ["", "bun"],
+    ["@", "node"],
+  ] as const)(
+    "systemd is notified of loading, readiness and shutdown, with socket prefix %p, under %s",
+    async (mark, runtime) => {
       const daemonDir = await createDaemonDir();
       const socket = new NotifySocket(scope, `${mark}${daemonDir.dir}/notify`);
       const environment = { ...env, NOTIFY_SOCKET: socket.name };
-      const command = [program, "server", "redis.conf", "--supervised", "systemd"];
+      const command = [...slotmesh(runtime), "server", "redis.conf", "--supervised", "systemd"];
       const child = spawn(scope, command, { cwd: daemonDir.dir, env: environment });
       expect(await socket.next()).toBe("STATUS=Loading the data");
       expect(await socket.next()).toBe("READY=1\nSTATUS=Ready to accept connections");
@@ -218,16 +222,6 @@ describe("supervised", () => {
       expect((await child.exited).code).toBe(0);
     },
   );
-
-  test("under Node, startup fails because systemd cannot be notified", async () => {
-    const { dir } = await createDaemonDir();
-    const command = [...slotmesh("node"), "server", "redis.conf", "--supervised", "auto"];
-    const ended = await run(command, { cwd: dir, env: { ...env, NOTIFY_SOCKET: "@nobody" } });
-    expect([ended.code, ended.output]).toEqual([
-      1,
-      expect.stringMatching(/^slotmesh: Node cannot send readiness notifications to systemd: .*\n$/),
-    ]);
-  });
 
   test("under upstart, the server stops itself with SIGSTOP and continues on SIGCONT", async () => {
     const { dir, port } = await createDaemonDir();

@@ -50,14 +50,14 @@ async function usedByServer(runtime: Runtime, variables: Variables): Promise<str
   return used().filter((name) => name !== "edenGC");
 }
 
-describe.skipIf(process.platform !== "linux")("a server", () => {
-  const LIBC = ["flock", "toArrayBuffer"];
+const LIBC = ["flock", "toArrayBuffer"];
 
+describe.skipIf(process.platform !== "linux")("a server", () => {
   test.each<[Runtime, Variables, string[]]>([
     ["bun", { ...AUTO, PRETEND_VERSION: "1.4.5" }, [...LIBC, "epoll_wait", "sendmsg", "shrink"]],
     ["bun", UNTESTED, LIBC],
     ["bun", { ...UNTESTED, SLOTMESH_POLLER: "always" }, [...LIBC, "epoll_wait"]],
-    ["node", { ...AUTO, PRETEND_VERSION: "26.1.0" }, ["_handle", "symbols"]],
+    ["node", { ...AUTO, PRETEND_VERSION: "26.10.0" }, ["_handle", "symbols"]],
     ["node", UNTESTED, []],
     ["node", OFF, []],
   ])("under %s with %j uses %j", async (runtime, variables, expected) => {
@@ -65,14 +65,13 @@ describe.skipIf(process.platform !== "linux")("a server", () => {
   });
 });
 
-// Without flock(1), the file locks need libc.
-describe.skipIf(Bun.which("flock") === null)("with the switch off", () => {
-  test("a server under Bun uses no internals, even with SLOTMESH_POLLER=always", async () => {
-    expect(await usedByServer("bun", { ...OFF, SLOTMESH_POLLER: "always" })).toEqual([]);
+describe("with the switch off", () => {
+  test("a server under Bun only locks its files, even with SLOTMESH_POLLER=always", async () => {
+    expect(await usedByServer("bun", { ...OFF, SLOTMESH_POLLER: "always" })).toEqual(LIBC);
   });
 
   test.each<Runtime>(["bun", "node"])(
-    "`cluster` and its nodes use no internals under %s",
+    "`cluster` and its nodes only lock their files under %s",
     async (runtime) => {
       const { env, used } = recording(OFF);
       const port = await freePortRun(1);
@@ -86,27 +85,9 @@ describe.skipIf(Bun.which("flock") === null)("with the switch off", () => {
       await client.must("PING");
       client.close();
       await supervisor.stop();
-      expect(used()).toEqual([]);
+      expect([...new Set(used())]).toEqual(runtime === "bun" ? LIBC : []);
     },
   );
-});
-
-test.each([
-  ["flock(1), if it is installed", process.env["PATH"]],
-  ["libc, if flock(1) is missing", "/nonexistent"],
-])("with the switch off, the files are locked through %s", async (_, path) => {
-  const dir = tempDir(scope);
-  const program = `
-    const { lockFile } = await import(${JSON.stringify(`${ROOT}src/io/lock.ts`)});
-    const first = lockFile("file");
-    const second = lockFile("file");
-    first.release();
-    console.log(JSON.stringify([first.isExclusive, second ?? "taken", lockFile("file").isExclusive]));`;
-  const { output } = await run(["env", `PATH=${path}`, process.execPath, "-e", program], {
-    cwd: dir,
-    env: OFF,
-  });
-  expect(output).toBe('[true,"taken",true]\n');
 });
 
 test.skipIf(process.platform !== "linux")(

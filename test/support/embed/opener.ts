@@ -5,8 +5,6 @@ import { commandOf, type Runtime } from "../install/runtimes.ts";
 import { type Child, spawn } from "../process.ts";
 import { ROOT } from "../servers.ts";
 
-/** A command prefix with which Node cannot lock a file. */
-export const WITHOUT_FLOCK = ["env", "PATH=/nonexistent"];
 const RESULT = /^\{.*\}$/m;
 
 export class Opener {

@@ -16,7 +16,7 @@ type Age = "oldest" | "newest";
 export const PEERS_DIRECTORY =
   process.env["SLOTMESH_PEERS"] ?? fileURLToPath(new URL("../../../.peers", import.meta.url));
 
-const OLDEST_NODE_VERSION = "26.1.0";
+const OLDEST_NODE_VERSION = "26.10.0";
 
 /** The path of the executable. Skip the test unless `hasOldestNode` is true. */
 export const OLDEST_NODE = join(PEERS_DIRECTORY, `node-${OLDEST_NODE_VERSION}/bin/node`);

@@ -1,10 +1,10 @@
-// Tests the lock of a directory, with both kinds of entries.
+// Tests the lock of a directory, with live and stale entries.
 import { expect, test } from "bun:test";
-import { readdirSync, writeFileSync } from "node:fs";
+import { readdirSync, rmSync, writeFileSync } from "node:fs";
+import { createServer } from "node:net";
 import { basename } from "node:path";
 import { lockDirectory } from "../../../src/io/directory-lock.ts";
 import { fileScope } from "../../support/cleanup.ts";
-import { Opener } from "../../support/embed/opener.ts";
 import { tempDir } from "../../support/temp.ts";
 
 const scope = fileScope();
@@ -42,17 +42,27 @@ test("stale entries do not keep the lock, and other files are not deleted", asyn
   lock.release();
 });
 
-test("on other systems, a file names the socket", async () => {
-  const dir = tempDir(scope);
-  const asFreeBsd = "Object.defineProperty(process,'platform',{value:'freebsd'})";
-  const owner = new Opener(scope, { dir }, "node", [
-    "env",
-    `NODE_OPTIONS=--import data:text/javascript,${asFreeBsd}`,
-  ]);
-  await owner.url;
-  const lock = await lockDirectory(`${dir}/open-server.lock`, "test");
-  if (lock.kind !== "taken") throw new Error("the lock has two owners");
-  expect(lock).toMatchObject({ path: expect.stringMatching(/\.ref$/), processId: owner.child.pid });
-  await Promise.all([owner.evaluate("server.close()"), lock.released]);
-  expect(readdirSync(`${dir}/open-server.lock`)).toEqual([]);
+test("the owner keeps the lock after its socket was deleted", async () => {
+  const folder = tempDir(scope);
+  const lock = await lockDirectory(folder, "test");
+  if (lock.kind !== "owned") throw new Error("the lock is taken");
+  rmSync(`/tmp/slotmesh-${basename(lock.path, ".ref")}`);
+  expect(await lockDirectory(folder, "test")).toMatchObject({ kind: "taken", isWatched: false });
+  lock.release();
+  expect(readdirSync(folder)).toEqual([]);
+});
+
+test.each(["ref", "sock"])("an entry .%s without a flock lasts while its socket is open", async (ending) => {
+  const folder = tempDir(scope);
+  const name = `test-${process.pid}-0-0123456789ab0`;
+  if (ending === "ref") writeFileSync(`${folder}/${name}.ref`, "");
+  const address = ending === "ref" ? `/tmp/slotmesh-${name}` : `${folder}/${name}.sock`;
+  const server = createServer((socket) => socket.destroy());
+  await new Promise<void>((resolve) => server.listen(address, resolve));
+  const taken = await lockDirectory(folder, "test");
+  await new Promise((resolve) => server.close(resolve));
+  expect(taken).toMatchObject({ kind: "taken", processId: process.pid });
+  const lock = await lockDirectory(folder, "test");
+  if (lock.kind !== "owned") throw new Error("the lock is taken");
+  lock.release();
 });

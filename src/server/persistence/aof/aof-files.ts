@@ -97,10 +97,9 @@ export class AofFiles {
   }
 
   /** Reserves the files for this node, which may change `name`. Throws DiskError if another node uses them. */
-  lock(): DataFileLock {
+  lock(): void {
     this.fileName.resolve(true);
     this.#fileLock.acquireForReading(this.#legacyPath);
-    return this.#fileLock;
   }
 
   #read(): AofManifest {

@@ -4,7 +4,7 @@ import * as fs from "node:fs";
 import { dirname } from "node:path";
 import { openServer, type OpenOptions, startCluster, startServer } from "../../../../src/embed/index.ts";
 import { fileScope } from "../../../support/cleanup.ts";
-import { Opener, WITHOUT_FLOCK } from "../../../support/embed/opener.ts";
+import { Opener } from "../../../support/embed/opener.ts";
 import { eventually } from "../../../support/eventually.ts";
 import { RUNTIMES } from "../../../support/install/runtimes.ts";
 import { canMount, command, smallDisk } from "../../../support/persistence/disks.ts";
@@ -80,11 +80,11 @@ test("the directory of an ordinary server is refused while it runs, and then ope
   expect(await readKey(options)).toBe("newer");
 });
 
-test("without flock, slotmesh server and openServer exclude each other and share the data", async () => {
+test("slotmesh server and openServer exclude each other and share the data", async () => {
   const options = { dir: tempDir(scope) };
   const opened = await openWithKey(options);
   const port = await freePort();
-  const program = [...WITHOUT_FLOCK, Bun.which("node")!, `${ROOT}dist/main.js`, "server", "--warm-up", "no"];
+  const program = ["node", `${ROOT}dist/main.js`, "server", "--warm-up", "no"];
   const serve = (...flags: string[]) =>
     spawn(scope, [...program, "--dir", options.dir, "--port", `${port}`, ...flags]);
   expect((await serve().exited).output).toContain(`in use by openServer in process ${process.pid}`);

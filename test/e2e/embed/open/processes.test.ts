@@ -4,7 +4,7 @@ import { readdirSync } from "node:fs";
 import { dirname } from "node:path";
 import { openServer } from "../../../../src/embed/index.ts";
 import { fileScope } from "../../../support/cleanup.ts";
-import { Opener, WITHOUT_FLOCK } from "../../../support/embed/opener.ts";
+import { Opener } from "../../../support/embed/opener.ts";
 import { eventually } from "../../../support/eventually.ts";
 import { provideRuntime } from "../../../support/install/runtime-versions.ts";
 import { commandOf, RUNTIMES } from "../../../support/install/runtimes.ts";
@@ -86,7 +86,7 @@ describe.each(variants(RUNTIMES, 2))("under %s", (runtime) => {
 test("processes of all runtimes that start at once get one server", async () => {
   const dir = `${tempDir(scope)}/new`;
   const openers = [...RUNTIMES, ...variants(RUNTIMES, 2)].map(
-    (runtime) => new Opener(scope, { dir }, runtime, WITHOUT_FLOCK),
+    (runtime) => new Opener(scope, { dir }, runtime),
   );
   expect(new Set(await Promise.all(openers.map(({ url }) => url))).size).toBe(1);
   const counts = await Promise.all(openers.map((opener) => opener.command("INCR", "n")));
@@ -94,18 +94,17 @@ test("processes of all runtimes that start at once get one server", async () => 
   await Promise.all(openers.map((opener) => opener.finish()));
 });
 
-test("without flock, a frozen process keeps the directory, even against another port", async () => {
+test("a frozen process keeps the directory, even against another port", async () => {
   const options = await newOptions();
-  const owner = new Opener(scope, options, "node", WITHOUT_FLOCK);
+  const owner = new Opener(scope, options, "node");
   await owner.command("SET", "key", "value");
-  const waiting = new Opener(scope, options, "node", WITHOUT_FLOCK);
+  const waiting = new Opener(scope, options, "node");
   await waiting.url;
   owner.child.kill("SIGSTOP");
   const late = new Opener(
     scope,
     { ...options, port: await freePort(), timeoutMs: 100 },
     "node",
-    WITHOUT_FLOCK,
   );
   await expect(late.url).rejects.toThrow(
     `process ${owner.child.pid} has ${options.dir} open, but its server has not`,
@@ -143,17 +142,13 @@ test("a takeover reports a port that another program took, and succeeds once the
 });
 
 describe.skipIf(!hasNamespaces)("in a container", () => {
-  test.each([
-    ["with", []],
-    ["without", WITHOUT_FLOCK],
-  ])("%s flock, another container is refused until the first has stopped", async (_, prefix) => {
+  test("another container is refused until the first has stopped", async () => {
     const options = await newOptions();
-    const container = new Opener(scope, options, "node", [...inContainer(options.dir, "--net"), ...prefix]);
+    const container = new Opener(scope, options, "node", inContainer(options.dir, "--net"));
     await container.command("SET", "key", "value");
-    for (const other of new Set([prefix, WITHOUT_FLOCK]))
-      await expect(new Opener(scope, options, "node", other).url).rejects.toThrow("of another container");
+      await expect(new Opener(scope, options, "node").url).rejects.toThrow("of another container");
     await container.child.stop("SIGKILL");
-    const next = Array.from({ length: repetitions(2, 3) }, () => new Opener(scope, options, "node", prefix));
+    const next = Array.from({ length: repetitions(2, 3) }, () => new Opener(scope, options, "node"));
     for (const opener of next) expect(await opener.command("GET", "key")).toBe("value");
   });
 
@@ -221,13 +216,13 @@ test("a preloaded module and a second copy of the library share one worker threa
   expect(output).toBe("preload\ntrue\n");
 });
 
-test("a frozen process keeps the directory when the backlog of its lock is full", async () => {
+test("a frozen process keeps the directory when the backlog of its socket is full", async () => {
   const options = await newOptions();
-  const owner = new Opener(scope, options, "node", WITHOUT_FLOCK);
+  const owner = new Opener(scope, options, "node");
   await owner.url;
   owner.child.kill("SIGSTOP");
   const fillBacklog = `(function connect() {
-    const socket = net.connect(fs.readdirSync(".").find((name) => name.startsWith("open-")), () => (socket.destroy(), connect()));
+    const socket = net.connect("/tmp/slotmesh-" + fs.readdirSync(".").find((name) => name.startsWith("open-")).slice(0, -4), () => (socket.destroy(), connect()));
     socket.on("error", ({ code }) => console.log(code));
   })()`;
   const { output } = await run(["node", "-e", fillBacklog], { cwd: `${options.dir}/open-server.lock` });

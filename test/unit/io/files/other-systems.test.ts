@@ -194,11 +194,9 @@ describe("a failed flock", () => {
     }
   }
 
-  test("on a file system without locks gives a lock that is not exclusive", () => {
+  test("on a file system without locks names the cause", () => {
     const { flock } = libc!;
-    const lock = lockWith(() => flock(0, 0)); // EINVAL
-    expect(lock?.isExclusive).toBe(false);
-    lock?.release();
+    expect(() => lockWith(() => flock(0, 0))).toThrow("its file system has no locks (EINVAL)");
   });
 
   test("with any other error reports that error", () => {
