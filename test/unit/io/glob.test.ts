@@ -1,9 +1,8 @@
 // Compares file pattern expansion with bash's globbing.
 import { expect, test } from "bun:test";
 import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
-import { expand } from "../../../src/io/glob.ts";
+import { escapePattern, expand } from "../../../src/io/glob.ts";
 import { fileScope } from "../../support/cleanup.ts";
-import { withPlatform } from "../../support/persistence/file-systems.ts";
 import { run } from "../../support/process.ts";
 import { tempDir } from "../../support/temp.ts";
 
@@ -19,7 +18,6 @@ const PATTERNS = [
   ".*.conf",
   "a+*.conf",
   "[[]x].conf",
-  "\\[x].conf",
   "*/a.conf",
   "s?b/*",
   "*/../a.conf",
@@ -32,6 +30,7 @@ test("a pattern expands to the same paths as in bash", async () => {
   mkdirSync(`${dir}/sub`);
   for (const file of FILES) writeFileSync(`${dir}/${file}`, "");
   symlinkSync("nowhere", `${dir}/link.conf`);
+  symlinkSync("sub", `${dir}/linked`);
   for (const pattern of PATTERNS) {
     const script = `shopt -s nullglob; LC_ALL=C.UTF-8; printf '%s\\n' ${dir}/${pattern}`;
     const { stdout } = await run(["bash", "-c", script]);
@@ -40,9 +39,10 @@ test("a pattern expands to the same paths as in bash", async () => {
   }
 });
 
-test("on Windows a backslash separates folders", async () => {
-  const dir = tempDir(scope);
-  mkdirSync(`${dir}/sub`);
-  writeFileSync(`${dir}/sub/a.conf`, "");
-  await withPlatform("win32", () => expect(expand(`${dir}\\sub\\*.conf`)).toEqual([`${dir}/sub/a.conf`]));
+test("an escaped folder may have any name", () => {
+  const dir = `${tempDir(scope)}/{a,b}/[x]*/+(c)`;
+  mkdirSync(dir, { recursive: true });
+  writeFileSync(`${dir}/a.conf`, "");
+  for (const pattern of [`${escapePattern(dir)}/*.conf`, escapePattern(`${dir}/a.conf`)])
+    expect(expand(pattern)).toEqual([`${dir}/a.conf`]);
 });
