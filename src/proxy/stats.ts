@@ -1,16 +1,10 @@
 // Serves a pool's `stats_port`. `GET /health` is a health check for failover between proxies. Any other
 // request, or a connection that sends nothing, receives the statistics in Twemproxy's format.
-import { byteText } from "../base/byte-text.ts";
+import { bytesOf, byteText, fromUnicode } from "../base/byte-text.ts";
 import { VERSION } from "../config/version.ts";
 import { after, nowMs, pause, steadyMs } from "../io/clock.ts";
 import { machineName } from "../io/process.ts";
 import { ConnectionLimit } from "../io/serving/connection-limit.ts";
-import {
-  formatHttpResponse,
-  type HttpRequest,
-  parseRequestLine,
-  sendAndClose,
-} from "../io/serving/http-response.ts";
 import { listenOnAll } from "../io/serving/listen.ts";
 import type { Connection, ConnectionHandler, Listener } from "../io/sockets.ts";
 import { encodeRequest } from "../resp/encode.ts";
@@ -24,6 +18,20 @@ import { aggregateStats, type StatsTree } from "./upstream/stats-tree.ts";
 const REQUEST_WAIT_MS = 100;
 const PING_TIMEOUT_MS = 500;
 const PING = encodeRequest(["PING"]);
+
+/** The port is a raw socket, because Twemproxy's clients send nothing, or text that is not HTTP. */
+interface HttpRequest {
+  readonly method: string;
+  readonly path: string;
+}
+
+/** Sends JSON, with HTTP's headers if the client has sent a request, and closes the connection. */
+function reply(connection: Connection, request: HttpRequest | undefined, status: string, json: string): void {
+  const body = fromUnicode(json);
+  const head = `HTTP/1.1 ${status}\r\nContent-Type: application/json\r\nContent-Length: ${body.length}\r\nConnection: close\r\n\r\n`;
+  connection.send(bytesOf((request === undefined ? "" : head) + (request?.method === "HEAD" ? "" : body)));
+  connection.finish();
+}
 
 export class StatsServer {
   #listeners: readonly Listener[] = [];
@@ -60,7 +68,10 @@ export class StatsServer {
     };
     const timer = after(REQUEST_WAIT_MS, respond);
     return {
-      received: (chunk) => respond(parseRequestLine(byteText(chunk))),
+      received(chunk) {
+        const [method = "", path = ""] = byteText(chunk).split(/[\s?]/, 2);
+        respond({ method, path });
+      },
       ended: respond, // a half-closed client still reads
       closed: () => timer.stop(),
     };
@@ -71,10 +82,7 @@ export class StatsServer {
     const shards = await (this.#check ??= this.#pingAll().finally(() => (this.#check = undefined)));
     const isHealthy = Object.values(shards).includes(true);
     const health = { status: isHealthy ? "ok" : "no shard is reached", shards };
-    sendAndClose(
-      connection,
-      formatHttpResponse(request, isHealthy ? "200 OK" : "503 Service Unavailable", JSON.stringify(health)),
-    );
+    reply(connection, request, isHealthy ? "200 OK" : "503 Service Unavailable", JSON.stringify(health));
   }
 
   /** Resolves to whether each shard has replied, by its name. */
@@ -102,7 +110,6 @@ export class StatsServer {
       ...Object.fromEntries(poolExpiryFields(pool.settings)),
       ...aggregateStats([pool.counters(), ...(await this.workerCounters())]),
     };
-    const text = `${JSON.stringify(counters)}\n`;
-    sendAndClose(connection, request === undefined ? text : formatHttpResponse(request, "200 OK", text));
+    reply(connection, request, "200 OK", `${JSON.stringify(counters)}\n`);
   }
 }

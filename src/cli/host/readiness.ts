@@ -4,7 +4,7 @@ import { printableLine } from "../../base/printable.ts";
 import { after, type Timer } from "../../io/clock.ts";
 import { notifySystemd, serviceManager } from "../../io/service-manager.ts";
 import { ConnectionLimit } from "../../io/serving/connection-limit.ts";
-import { answerOneRequest, formatHttpResponse, type HttpRequest } from "../../io/serving/http-response.ts";
+import { answerOneRequest, type MonitoringResponse } from "../../io/serving/monitoring-http.ts";
 import { listenOnAll } from "../../io/serving/listen.ts";
 
 /** A reason is logged only if it lasts this long, because most change several times a second during a start. */
@@ -36,7 +36,7 @@ export class Readiness {
     for (const listener of await listenOnAll(hosts, port))
       listener.serve((connection) => {
         connections.add(connection);
-        return answerOneRequest(connection, (request) => this.#respond(request, probes));
+        return answerOneRequest(connection, (path) => this.#respond(path, probes));
       });
   }
 
@@ -67,14 +67,11 @@ export class Readiness {
     if (failure !== undefined) this.log.warn(`Could not notify systemd: ${failure}`);
   }
 
-  async #respond(request: HttpRequest, probes: Probes): Promise<string> {
-    const reply = (status: string, body: string): string =>
-      formatHttpResponse(request, status, `${printableLine(body)}\n`, "text/plain; charset=utf-8");
-    const verdict = (problem: string | undefined): string =>
-      problem === undefined
-        ? reply("200 OK", request.path.slice(1))
-        : reply("503 Service Unavailable", problem);
-    switch (["GET", "HEAD"].includes(request.method) && request.path) {
+  async #respond(path: string | undefined, probes: Probes): Promise<MonitoringResponse> {
+    const reply = (status: number, text: string) => ({ status, body: `${printableLine(text)}\n` });
+    const verdict = (problem: string | undefined): MonitoringResponse =>
+      problem === undefined ? reply(200, path!.slice(1)) : reply(503, problem);
+    switch (path) {
       case "/live":
         return verdict(undefined);
       case "/serving":
@@ -84,7 +81,7 @@ export class Readiness {
         if (this.#problem === undefined) await probes.refresh();
         return verdict(this.#problem);
       default:
-        return reply("404 Not Found", "GET /ready, /serving or /live");
+        return reply(404, "GET /ready, /serving or /live");
     }
   }
 }

@@ -48,7 +48,7 @@ function listenPlain(server: Server, host: string, port: number): Promise<RawLis
 }
 
 /** Passes the connection to the server as a stream, with backpressure in both directions. */
-function attachAsStream(connection: Connection, server: Server): ConnectionHandler {
+export function attachAsStream(connection: Connection, server: Server): ConnectionHandler {
   let onDrained: (() => void) | undefined;
   const stream = new (builtin("node:stream").Duplex)({
     read: () => connection.resumeInput(),

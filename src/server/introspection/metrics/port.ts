@@ -2,7 +2,7 @@
 import { reasonOf } from "../../../io/reason.ts";
 import { ConnectionLimit } from "../../../io/serving/connection-limit.ts";
 import type { Connection, ConnectionHandler } from "../../../io/sockets.ts";
-import { answerOneRequest, formatHttpResponse, type HttpRequest } from "../../../io/serving/http-response.ts";
+import { answerOneRequest, type MonitoringResponse } from "../../../io/serving/monitoring-http.ts";
 import { Ports, type PortsParts } from "../../connections/ports.ts";
 import { expose, type Sample } from "./exposition.ts";
 
@@ -29,24 +29,18 @@ export class MetricsPort {
 
   #accept(connection: Connection): ConnectionHandler {
     this.#connections.add(connection);
-    return answerOneRequest(connection, (request) => this.#respond(request));
+    return answerOneRequest(connection, (path) => this.#respond(path));
   }
 
   /** Never rejects. Collecting changes nothing, so an exception fails only the scrape. */
-  async #respond(request: HttpRequest): Promise<string> {
-    if (!["GET", "HEAD"].includes(request.method) || request.path !== "/metrics")
-      return formatHttpResponse(request, "404 Not Found", "GET /metrics\n", "text/plain");
+  async #respond(path: string | undefined): Promise<MonitoringResponse> {
+    if (path !== "/metrics") return { status: 404, body: "GET /metrics\n" };
     try {
       const { text, type } = await expose(this.collect());
-      return formatHttpResponse(request, "200 OK", text, type);
+      return { status: 200, body: text, type };
     } catch (error) {
       this.parts.log.warn(`Cannot collect metrics: ${reasonOf(error)}`);
-      return formatHttpResponse(
-        request,
-        "500 Internal Server Error",
-        "Cannot collect metrics: see the log.\n",
-        "text/plain",
-      );
+      return { status: 500, body: "Cannot collect metrics: see the log.\n" };
     }
   }
 }
