@@ -1,5 +1,6 @@
 // Terminal helpers for the command line: width, colors, screen updates and line input.
 import { createInterface } from "node:readline";
+import { styleText } from "node:util";
 import { OWN_ESCAPE, print } from "./process.ts";
 
 /** Width to assume if the terminal does not report one. */
@@ -16,13 +17,11 @@ export function terminalWidth(): number | undefined {
  */
 const CSI = `${OWN_ESCAPE}[`;
 
-/** ANSI SGR codes. */
-const COLOURS = { bold: 1, dim: 2, red: 31, green: 32, yellow: 33, cyan: 36 } as const;
-
 /** Colors the text if standard output is a color terminal and NO_COLOR is not set. */
-export function inColour(text: string, colour: keyof typeof COLOURS): string {
-  const { stdout } = process;
-  return stdout.isTTY && stdout.hasColors() ? `${CSI}${COLOURS[colour]}m${text}${CSI}0m` : text;
+export function inColour(text: string, colour: "bold" | "dim" | "red" | "green" | "yellow" | "cyan"): string {
+  // The text stays outside `styleText`, so that only the color's own ESC characters become placeholders.
+  const [start, end] = styleText(colour, " ").replaceAll("\u001B", OWN_ESCAPE).split(" ");
+  return `${start}${text}${end}`;
 }
 
 /** Clears the screen and prints the text. If standard output is not a terminal, only prints it. */

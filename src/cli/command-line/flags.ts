@@ -1,5 +1,4 @@
-// Parses the flags of subcommands that take no directives. The other subcommands use redis-server's argument
-// syntax (config/arguments.ts).
+// Parses the flags of a subcommand. Directives use redis-server's argument syntax (config/arguments.ts).
 import { parseArgs } from "node:util";
 import { toUnicode } from "../../base/byte-text.ts";
 import { OperatorError } from "../../client/errors.ts";
@@ -19,7 +18,19 @@ function hintFor(flag: string, own: readonly string[]): string {
   );
 }
 
-export class Flags {
+export function tokensOf(command: CommandName, args: readonly string[]) {
+  const { flags = {} }: Command = COMMANDS[command];
+  const options = Object.fromEntries(
+    Object.entries(flags).map(([name, { value }]) => [
+      name,
+      { type: value === undefined ? ("boolean" as const) : ("string" as const) },
+    ]),
+  );
+  // Strict mode would reject a value that starts with a dash, which a password may do.
+  return parseArgs({ args: [...args], options, strict: false, allowPositionals: true, tokens: true }).tokens;
+}
+
+export class Flags<Name extends string = string> {
   /** The positional arguments. */
   readonly words: readonly string[];
   readonly #options: readonly { readonly name: string; readonly value: string | undefined }[];
@@ -30,20 +41,7 @@ export class Flags {
    */
   constructor(command: CommandName, args: readonly string[]) {
     const { flags = {} }: Command = COMMANDS[command];
-    const options = Object.fromEntries(
-      Object.entries(flags).map(([name, { value }]) => [
-        name,
-        { type: value === undefined ? ("boolean" as const) : ("string" as const) },
-      ]),
-    );
-    // Strict mode would reject a value that starts with a dash, which a password may do.
-    const { tokens } = parseArgs({
-      args: [...args],
-      options,
-      strict: false,
-      allowPositionals: true,
-      tokens: true,
-    });
+    const tokens = tokensOf(command, args);
     const parsed = tokens.filter((token) => token.kind === "option");
     for (const { name, rawName, value } of parsed) {
       const flag = flags[name];
@@ -64,21 +62,21 @@ export class Flags {
     this.words = tokens.filter((token) => token.kind === "positional").map(({ value }) => value);
   }
 
-  has(flag: string): boolean {
+  has(flag: Name): boolean {
     return this.#options.some(({ name }) => name === flag);
   }
 
-  all(flag: string): readonly string[] {
+  all(flag: Name): readonly string[] {
     return this.#options.flatMap(({ name, value }) => (name === flag && value !== undefined ? [value] : []));
   }
 
   /** Returns the flag's value. If the flag is repeated, the last value wins. */
-  value(flag: string): string | undefined {
+  value(flag: Name): string | undefined {
     return this.all(flag).at(-1);
   }
 
   /** Like `value`, but decoded as UTF-8. */
-  text(flag: string): string | undefined {
+  text(flag: Name): string | undefined {
     const value = this.value(flag);
     return value === undefined ? undefined : toUnicode(value);
   }
