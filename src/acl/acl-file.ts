@@ -31,7 +31,7 @@ export function parseAclFile(environment: AclEnvironment, text: string, fileName
   const users = new Map<string, UserRules>();
   const errors: string[] = [];
   const warnings: string[] = [];
-  for (const [index, line] of text.split(/\r\n?|\n/).entries()) {
+  for (const [index, line] of text.split(/\r*\n/).entries()) {
     if (/^[ \t]*(#|$)/.test(line)) continue;
     const [keyword, name, ...words] = splitUserLine(line);
     const place = `${fileName}:${index + 1}`;

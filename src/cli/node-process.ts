@@ -23,12 +23,7 @@ import {
   SAME_SIGNAL_MS,
 } from "../io/process.ts";
 import { runtime } from "../io/runtime.ts";
-import {
-  type ServiceManager,
-  serviceManager,
-  notifySystemd,
-  notifyUpstart,
-} from "../io/service-manager.ts";
+import { type ServiceManager, serviceManager, notifySystemd, notifyUpstart } from "../io/service-manager.ts";
 import { isLoopbackBind } from "../io/serving/addresses.ts";
 import { DiskFailure, SimulatedFailure } from "../server/base/status.ts";
 import { CRASH_EXIT_CODE } from "../server/introspection/crash-report.ts";

@@ -4,6 +4,7 @@ import { describeInvisibleMargin, describeLookalike } from "../base/lookalikes.t
 import { splitWords } from "../base/words.ts";
 import { absolute, directoryOf } from "../io/disk.ts";
 import { escapePattern } from "../io/glob.ts";
+import { findEncodingProblem } from "../base/file-encoding.ts";
 import { fileLines } from "./file-text.ts";
 import { isGenerated, replacementOf } from "./stored-values.ts";
 
@@ -95,17 +96,12 @@ export function readLines(
     const line = { text, ...locate(index + 1) };
     const words = splitWords(text);
     const warning = describeInvisibleMargin(text);
-    if (text.includes("\0")) refuse(FatalConfigError.at(line, nulReason(text)));
+    if (text.includes("\0")) refuse(FatalConfigError.at(line, "NUL byte in configuration line"));
     else if (words === undefined)
       refuse(FatalConfigError.at(line, "Unbalanced quotes in configuration line"));
     else if (words.length > 0) lines.push({ ...line, words, ...(warning === undefined ? {} : { warning }) });
   }
   return lines;
-}
-
-function nulReason(text: string): string {
-  const hint = /(?:\0[^\0]){2}/.test(text) ? ": part of the file is in UTF-16; save all of it as UTF-8" : "";
-  return `NUL byte in configuration line${hint}`;
 }
 
 function trimmed(line: string): string {
@@ -119,9 +115,14 @@ function trimmed(line: string): string {
 export function readFileLines(
   content: string,
   file: string,
-  refuse?: ConfigErrorHandler,
+  refuse: ConfigErrorHandler = throwConfigError,
   isIncluded = false,
 ): Line[] {
+  const problem = findEncodingProblem(content);
+  if (problem !== undefined) {
+    refuse(new FatalConfigError(`Cannot read the configuration file ${file}: ${problem}`));
+    return [];
+  }
   const locate = (line: number): Omit<Line, "text" | "words"> => ({
     where: `the configuration file ${file}, at line ${line}`,
     place: `${file}:${line}`,

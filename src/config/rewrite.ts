@@ -23,7 +23,7 @@ export interface RewriteOptions {
 
 /**
  * @param old the current file as a byte string; empty if it does not exist
- * @returns a byte string with LF line ends and without byte order mark or UTF-16, as redis-server requires
+ * @returns a byte string with LF line ends and without byte order mark, as redis-server requires
  */
 export function rewriteConfiguration(
   old: string,

@@ -8,9 +8,9 @@ import { fromUnicode, toUnicode } from "../base/byte-text.ts";
 import { onOneLine } from "../base/words.ts";
 import { catalogOf } from "../commands/acl/catalog.ts";
 import type { CommandTable } from "../commands/table.ts";
-import { absolute, DiskError, exists, isFile, readByteText } from "../io/disk.ts";
+import { absolute, DiskError, exists, isFile } from "../io/disk.ts";
 import { digest } from "../io/hash.ts";
-import { decodeFile } from "../resp/file-encoding.ts";
+import { readEditedFile } from "../io/files/edited-file.ts";
 import type { Config } from "./config.ts";
 import {
   type ConfigErrorHandler,
@@ -40,7 +40,7 @@ export function readAclFile(environment: AclEnvironment, path: string, shownPath
   });
   try {
     if (exists(path) && !isFile(path)) return failure("Not a regular file"); // reading a pipe could block
-    return parseAclFile(environment, decodeFile(readByteText(path)), fromUnicode(shownPath));
+    return parseAclFile(environment, readEditedFile(path), fromUnicode(shownPath));
   } catch (error) {
     if (error instanceof DiskError) return failure(error.reason);
     throw error;

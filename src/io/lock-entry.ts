@@ -248,7 +248,12 @@ async function watchFlock(entry: string): Promise<Watch | undefined> {
   const watch = await watchSocket(entry).catch(() => undefined);
   if (watch !== undefined) return watch;
   // When Bun discards a program, it closes the sockets, but leaves the flock in this process.
-  if (runtimeName === "Bun" && isOwnEntry(entry) && !created.has(entry) && builtin("node:worker_threads").isMainThread)
+  if (
+    runtimeName === "Bun" &&
+    isOwnEntry(entry) &&
+    !created.has(entry) &&
+    builtin("node:worker_threads").isMainThread
+  )
     problemOf(() => releaseAbandonedLock(entry));
   return isLocked(entry) ? retryLater() : undefined;
 }

@@ -154,7 +154,8 @@ function openOnNode<S extends Signatures>(library: string, signatures: S): Libra
   if (ffi === undefined) return undefined;
   const bind = (name: string, parameters: readonly Parameter[], result: string): Functions[string] => {
     const call = ffi.dlopen(library, { [name]: { arguments: parameters, return: result } }).functions[name]!;
-    return (...args) => call(...args.map((arg, i) => (parameters[i] === "u64" ? BigInt(arg as number) : arg)));
+    return (...args) =>
+      call(...args.map((arg, i) => (parameters[i] === "u64" ? BigInt(arg as number) : arg)));
   };
   const symbols = Object.entries(signatures).map(([name, types]) => [name, bind(name, types, "i32")]);
   const errno = ffi.toArrayBuffer(bind(ERRNO_FUNCTION, [], "pointer")(), 4, false);

@@ -2,8 +2,9 @@
 import { bytesOf, fromUnicode } from "../base/byte-text.ts";
 import { quote } from "../base/words.ts";
 import { fileText } from "../config/file-text.ts";
-import { absolute, exists, listDirectory, makeDirectory, readByteText, replaceFile } from "../io/disk.ts";
+import { absolute, exists, listDirectory, makeDirectory, replaceFile } from "../io/disk.ts";
 import { StartError } from "../io/serving/start-error.ts";
+import { readEditedFile } from "../io/files/edited-file.ts";
 
 export const nodeDirectory = (dir: string, index: number): string => absolute(`node-${index + 1}`, dir);
 
@@ -32,7 +33,7 @@ export function makeNodeDirectories(dir: string, count: number): readonly string
 export function makeNodeConfiguration(dir: string, shared: string | undefined): string {
   const path = `${dir}/redis.conf`;
   const fileExists = exists(path);
-  const before = fileExists ? fileText(readByteText(path)) : "";
+  const before = fileExists ? fileText(readEditedFile(path)) : "";
   const own = before.startsWith("include ") ? before.slice(before.indexOf("\n") + 1) : before;
   const updated = shared === undefined ? own : `include ${quote(fromUnicode(shared))}\n${own}`;
   if (updated !== before || !fileExists) replaceFile(path, bytesOf(updated));

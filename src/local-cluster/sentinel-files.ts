@@ -4,7 +4,8 @@ import type { Login } from "../admin/users/login.ts";
 import { bytesOf } from "../base/byte-text.ts";
 import { quoteIfNeeded } from "../base/words.ts";
 import { fileLines, fileText } from "../config/file-text.ts";
-import { readByteText, replaceFile } from "../io/disk.ts";
+import { replaceFile } from "../io/disk.ts";
+import { readEditedFile } from "../io/files/edited-file.ts";
 
 export interface MonitoredMaster {
   /** The name under which sentinels monitor the master. */
@@ -92,7 +93,7 @@ export function savedMasters(files: readonly string[]): ReadonlyMap<string, numb
  * @param master `host port`, or undefined to make the server a master
  */
 export function setMaster(path: string, master: string | undefined): void {
-  const lines = fileLines(readByteText(path)).filter(
+  const lines = fileLines(readEditedFile(path)).filter(
     (line) => line !== "" && !/^\s*(replicaof|slaveof)\s/i.test(line),
   );
   const all = master === undefined ? lines : [...lines, `replicaof ${master}`];

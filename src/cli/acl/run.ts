@@ -4,9 +4,8 @@ import { ifUnchangedFor, ROLLOUT_TIMEOUT_MS } from "../../admin/settings/rollout
 import { applyUsers } from "../../admin/users/apply.ts";
 import { parseUsersFile } from "../../admin/users/definitions.ts";
 import { toUnicode } from "../../base/byte-text.ts";
-import { readByteText } from "../../io/disk.ts";
 import { exit, printError } from "../../io/process.ts";
-import { decodeFile } from "../../resp/file-encoding.ts";
+import { readEditedFile } from "../../io/files/edited-file.ts";
 import { readEntry } from "../command-line/connection.ts";
 import { Flags, usageError } from "../command-line/flags.ts";
 import { readConfirmation, TerminalUi } from "../terminal-ui.ts";
@@ -19,9 +18,7 @@ export async function runAcl(args: readonly string[]): Promise<void> {
     throw usageError("acl", "expected apply, an ACL file and at most one address");
   const entry = await readEntry(flags, address);
   const path = toUnicode(file);
-  const users = parseUsersFile(decodeFile(readByteText(path)), path, (text) =>
-    printError(`Warning: ${text}\n`),
-  );
+  const users = parseUsersFile(readEditedFile(path), path, (text) => printError(`Warning: ${text}\n`));
   const options = readConfirmation(flags);
   const ui = new TerminalUi(options);
   const cluster = await LiveCluster.connect(entry, ROLLOUT_TIMEOUT_MS);

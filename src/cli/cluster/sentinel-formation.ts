@@ -6,6 +6,7 @@ import type { CommandLink } from "../../client/command-link.ts";
 import type { Target } from "../../client/resp-client.ts";
 import { directoryOf, exists, makeDirectory, readByteText, replaceFile } from "../../io/disk.ts";
 import { StartError } from "../../io/serving/start-error.ts";
+import { readEditedFile } from "../../io/files/edited-file.ts";
 import { makeNodeConfiguration, makeNodeDirectories } from "../../local-cluster/node-directories.ts";
 import { NOT_PROMOTED, untilMayRestart } from "../../local-cluster/restart-policy.ts";
 import {
@@ -68,7 +69,7 @@ export class SentinelFormation implements Formation {
     const sentinels = sentinelFiles.map((path, i) => {
       makeDirectory(directoryOf(path));
       const text = exists(path)
-        ? readByteText(path)
+        ? readEditedFile(path)
         : sentinelFile(monitored, sentinelPorts.length, DOWN_AFTER_MS);
       const { login } = monitored[0]!;
       replaceFile(path, bytesOf(withServerLogins(text, servers[0]!.users(), login)));

@@ -5,9 +5,9 @@ import { splitWords } from "../../base/words.ts";
 import { type Address, addressText } from "../../client/address.ts";
 import { OperatorError } from "../../client/errors.ts";
 import { fileLines, isComment } from "../../config/file-text.ts";
-import { absolute, directoryOf, isFile, pathAndReasonOf, readByteText, realPath } from "../../io/disk.ts";
+import { absolute, directoryOf, isFile, pathAndReasonOf, realPath } from "../../io/disk.ts";
 import { environment } from "../../io/process.ts";
-import { decodeFile } from "../../resp/file-encoding.ts";
+import { readEditedFile } from "../../io/files/edited-file.ts";
 import type { Flags } from "./flags.ts";
 
 const TLS_PATHS = ["cacert", "cacertdir", "cert", "key"];
@@ -81,13 +81,13 @@ function readProfile(name: string): Profile {
   if (unused !== undefined) throw new OperatorError(`${name}: ${unused} needs the line 'tls yes'`);
   const file = settings.get("pass-file");
   const readPassword = (): string | undefined =>
-    file && decodeFile(readOrExplain(file, `the pass-file of ${name}`)).split(/[\r\n]/)[0];
+    file && (fileLines(readOrExplain(file, `the pass-file of ${name}`))[0] ?? "");
   return { name, addresses, isTls, settings, password: () => (password ??= readPassword()) };
 }
 
 function readOrExplain(path: string, what: string): string {
   try {
-    return readByteText(path);
+    return readEditedFile(path);
   } catch (error) {
     throw new OperatorError(`cannot read ${what}: ${pathAndReasonOf(error)}`);
   }

@@ -20,18 +20,11 @@ import { flatten } from "../../config/flattened.ts";
 import { withShared } from "../../config/shared/stored.ts";
 import { readSnapshot, tryRead } from "../../config/snapshot.ts";
 import { configure } from "../../config/start.ts";
-import {
-  absolute,
-  exists,
-  listDirectory,
-  makeDirectory,
-  readByteText,
-  readText,
-  replaceFile,
-} from "../../io/disk.ts";
+import { absolute, exists, listDirectory, makeDirectory, readText, replaceFile } from "../../io/disk.ts";
 import { updatePrivateFile, writePrivateFile } from "../../io/files/private-file.ts";
 import { readJournal } from "../../io/journal.ts";
 import { StartError } from "../../io/serving/start-error.ts";
+import { readEditedFile } from "../../io/files/edited-file.ts";
 import { makeNodeConfiguration, nodeDirectory } from "../../local-cluster/node-directories.ts";
 import { flagsOf } from "../cluster/node-flags.ts";
 import type { HostPlan } from "./host-plan.ts";
@@ -41,7 +34,7 @@ export function writeNodeFiles(plan: HostPlan): string[] {
   const common = absolute("common.conf", plan.dir);
   const text = flatten(plan.nodeArgs, Object.entries(defaultsOf(plan)));
   const lines = fileLines(text);
-  const changed = changedSettings(exists(common) ? fileLines(readByteText(common)) : lines, lines);
+  const changed = changedSettings(exists(common) ? fileLines(readEditedFile(common)) : lines, lines);
   const aofLine = lines.findLast((line) => settingOn(line) === "appendonly")!;
   if (changed.has("appendonly") && /no$/i.test(aofLine))
     for (const i of plan.ports.keys()) requireCurrentSnapshot(plan.config, nodeDirectory(plan.dir, i));
@@ -50,7 +43,7 @@ export function writeNodeFiles(plan: HostPlan): string[] {
     const path = absolute("redis.conf", dir);
     makeDirectory(dir);
     if (!exists(path)) writePrivateFile(path, "");
-    const own = fileLines(readByteText(path));
+    const own = fileLines(readEditedFile(path));
     const kept = own.filter((line) => !changed.has(settingOn(line)));
     if (kept.length < own.length) replaceFile(path, bytesOf(`${kept.join("\n")}\n`));
     return makeNodeConfiguration(dir, common);

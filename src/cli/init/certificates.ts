@@ -7,7 +7,7 @@ import { randomHex } from "../../io/random.ts";
 import { builtin } from "../../io/runtime.ts";
 import { issuingProblemOf } from "../../io/tls/chain.ts";
 import { generateKey, issueCertificate, signatureSchemeOf } from "../../io/tls/issuer.ts";
-import { formatPem, parsePem } from "../../io/tls/pem.ts";
+import { parsePem } from "../../io/tls/pem.ts";
 import { systemTimeMs } from "../../io/tls/system-time.ts";
 import type { InitDirectory } from "./directory.ts";
 
@@ -87,7 +87,7 @@ const parseCertificate = (pem: string): X509Certificate => new (builtin("node:cr
 const readCertificates = (directory: InitDirectory, name: string): X509Certificate[] =>
   parseFile(directory, name, "a certificate", (pem) => {
     const blocks = parsePem(pem).filter(({ label }) => label.endsWith("CERTIFICATE"));
-    return blocks.length === 0 ? undefined : blocks.map(formatPem).map(parseCertificate);
+    return blocks.length === 0 ? undefined : blocks.map(({ text }) => parseCertificate(text));
   });
 
 function readKey(directory: InitDirectory, name: string): string {
@@ -96,7 +96,7 @@ function readKey(directory: InitDirectory, name: string): string {
     const block = parsePem(text).find(({ label }) => label.endsWith("PRIVATE KEY"));
     // OpenSSL would ask for the passphrase on the terminal.
     if (block === undefined || text.includes("ENCRYPTED")) return undefined;
-    const pem = formatPem(block);
+    const pem = block.text;
     const key = builtin("node:crypto").createPrivateKey(pem);
     const isSupported = isCa ? signatureSchemeOf(key) !== undefined : key.asymmetricKeyType === "ec";
     return isSupported ? pem : undefined;

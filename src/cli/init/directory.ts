@@ -8,12 +8,11 @@ import {
   exists,
   listDirectory,
   makeDirectory,
-  readByteText,
   setMode,
 } from "../../io/disk.ts";
 import { updatePrivateFile } from "../../io/files/private-file.ts";
 import { lockFile } from "../../io/lock.ts";
-import { decodeFile } from "../../resp/file-encoding.ts";
+import { readEditedFile } from "../../io/files/edited-file.ts";
 
 export const PLAN_FILE = "init.flags";
 const LOCK_FILE = "init.lock";
@@ -43,9 +42,9 @@ export class InitDirectory {
     return absolute(name, this.path);
   }
 
-  /** Converts UTF-16. Returns undefined for a missing file, and for an empty one, which an interrupted `write` leaves. */
+  /** Returns undefined for a missing file, and for an empty one, which an interrupted `write` leaves. */
   read(name: string): string | undefined {
-    return (exists(this.pathOf(name)) && decodeFile(readByteText(this.pathOf(name)))) || undefined;
+    return (exists(this.pathOf(name)) && readEditedFile(this.pathOf(name))) || undefined;
   }
 
   /** Throws an OperatorError if the file is missing. */

@@ -4,9 +4,9 @@ import { toUnicode } from "../../base/byte-text.ts";
 import { describeInvisible, describeLookalike } from "../../base/lookalikes.ts";
 import { splitWords } from "../../base/words.ts";
 import { fileLines } from "../../config/file-text.ts";
-import { readByteText } from "../../io/disk.ts";
 import { environment, hasEnvironment } from "../../io/process.ts";
 import { StartError } from "../../io/serving/start-error.ts";
+import { readEditedFile } from "../../io/files/edited-file.ts";
 
 const TOKEN_VARIABLE = "SLOTMESH_REST_TOKEN";
 const MIN_TOKEN_LENGTH = 16;
@@ -46,7 +46,7 @@ export function readTokens(file: string | undefined): readonly TokenEntry[] {
 export function readTokenFile(file: string, onInvalid?: (error: StartError) => void): readonly TokenEntry[] {
   const entries = new Map<string | undefined, TokenEntry>();
   const ambiguous = new Set<TokenEntry>();
-  for (const [index, line] of fileLines(readByteText(file)).entries())
+  for (const [index, line] of fileLines(readEditedFile(file)).entries())
     try {
       const entry = parseLine(line.replace(QUOTED_OR_COMMENT, "$1"), `${file}, line ${index + 1}`);
       if (entry === undefined) continue;

@@ -5,7 +5,7 @@ import { RuleError } from "../../acl/rule-error.ts";
 import type { UserRules } from "../../acl/user-rules.ts";
 import { DEFAULT_USER, type UserDefinitions } from "../../acl/users.ts";
 import { digest } from "../../io/hash.ts";
-import { decodeFile } from "../../resp/file-encoding.ts";
+import { withoutByteOrderMark } from "../../base/file-encoding.ts";
 import type { Config, SavedFile } from "../config.ts";
 import { fileLines } from "../file-text.ts";
 import type { Line } from "../lines.ts";
@@ -102,7 +102,7 @@ export function readUsers(
     const main = snapshot.isHosted ? new Map() : loginLinesOf(environment, snapshot.main, mainLines);
     return { ...readingOf(snapshot, linesOf), logins: loginsOf(included, main, passwordFlag) };
   }
-  const declared = userLinesOf(decodeFile(aclText));
+  const declared = userLinesOf(withoutByteOrderMark(aclText));
   const lines = linesOf(snapshot.isHosted ? snapshot.included : snapshot.all);
   for (const { name, words } of declared) {
     const texts = spellingsOf(environment, name, words).map((rules) => rules.join(" "));

@@ -2,7 +2,7 @@
 import { userLinesOf } from "../../acl/acl-file.ts";
 import { DEFAULT_USER } from "../../acl/users.ts";
 import { commandTable } from "../../commands/families.ts";
-import { decodeFile } from "../../resp/file-encoding.ts";
+import { withoutByteOrderMark } from "../../base/file-encoding.ts";
 import type { Config, SavedFile } from "../config.ts";
 import { type ConfigSnapshot, initialSnapshot, readRegularFile, readSnapshot, tryRead } from "../snapshot.ts";
 import { aclEnvironment, aclFilePath } from "../users.ts";
@@ -44,7 +44,7 @@ export class OperatorFiles {
   /** True if a `user` line defines the default user, and not only `requirepass`. */
   get hasDefaultUserLine(): boolean {
     const { userLines } = this.snapshot[this.edits.users.shadowed.has(DEFAULT_USER) ? "included" : "all"];
-    const aclLines = userLinesOf(decodeFile(this.#aclText ?? ""));
+    const aclLines = userLinesOf(withoutByteOrderMark(this.#aclText ?? ""));
     return userLines.effective.has(DEFAULT_USER) || aclLines.some(({ name }) => name === DEFAULT_USER);
   }
 

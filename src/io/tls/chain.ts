@@ -34,8 +34,7 @@ const KNOWN_EXTENSIONS: ReadonlySet<string> = new Set([
 ]);
 
 /** RSA with SHA-2 or PSS, ECDSA with SHA-2, and EdDSA. */
-export const STRONG_SIGNATURE =
-  /^1\.(2\.840\.113549\.1\.1\.1[0-4]|2\.840\.10045\.4\.3\.[1-4]|3\.101\.11[23])$/;
+const STRONG_SIGNATURE = /^1\.(2\.840\.113549\.1\.1\.1[0-4]|2\.840\.10045\.4\.3\.[1-4]|3\.101\.11[23])$/;
 
 let runtimeRoots: readonly X509Certificate[] | undefined;
 

@@ -15,7 +15,6 @@ import {
 } from "./pem-files.ts";
 import { protocolOptionsOf } from "./protocol-options.ts";
 import { supportedSettings } from "./runtime-support.ts";
-import { signatureOptionsOf, takeSecurityLevel, weaknessOf } from "./security-level.ts";
 import { TlsSettingError, type TlsSettings } from "./settings.ts";
 import { checkSuitability, type TlsUse } from "./suitability.ts";
 
@@ -39,7 +38,6 @@ interface Material {
   readonly client: SecureContext;
   readonly authorities: Authorities | undefined;
   readonly expiry: TlsExpiry;
-  readonly securityLevel: number;
   readonly warnings: readonly string[];
   readonly clientCertificate: X509Certificate | undefined;
 }
@@ -66,11 +64,6 @@ export class TlsContext {
 
   get expiry(): TlsExpiry {
     return this.#material.expiry;
-  }
-
-  /** The `@SECLEVEL` that a handshake must check for the peer's certificates. 0 if the runtime does that. */
-  get securityLevel(): number {
-    return this.#material.securityLevel;
   }
 
   /** Describes the settings that have no effect, and the certificates that some peers reject. */
@@ -137,9 +130,8 @@ function versionOfFiles(settings: TlsSettings): string {
 
 function load(settings: TlsSettings, use: TlsUse): Material {
   const version = versionOfFiles(settings);
-  const { level: securityLevel, settings: wanted } = takeSecurityLevel(settings);
-  const supported = supportedSettings(wanted, securityLevel);
-  const options = { ...protocolOptionsOf(supported.settings), ...signatureOptionsOf(securityLevel) };
+  const supported = supportedSettings(settings);
+  const options = protocolOptionsOf(supported.settings);
   const server = readIdentity(settings, "server");
   const client = readIdentity(settings, "client");
   const authorities = readAuthorities(settings);
@@ -148,8 +140,6 @@ function load(settings: TlsSettings, use: TlsUse): Material {
   const contextOf = (identity: Identity | undefined, peer: Purpose): SecureContext => {
     const ca = authorities && [...new Set(authorities.trusted[peer].map(String))];
     try {
-      const weakness = weaknessOf(identity?.chain ?? [], securityLevel);
-      if (weakness !== undefined) throw new Error(weakness);
       return builtin("node:tls").createSecureContext({ ...options, ...identity?.pem, ca });
     } catch (error) {
       throw new TlsSettingError(
@@ -168,7 +158,6 @@ function load(settings: TlsSettings, use: TlsUse): Material {
     server: contextOf(server, "client"),
     client: contextOf(client ?? server, "server"),
     authorities,
-    securityLevel,
     warnings: [...supported.warnings, ...warnings],
     clientCertificate: (client ?? server)?.chain[0],
     expiry: {

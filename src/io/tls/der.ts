@@ -15,9 +15,3 @@ export const childrenOf = (element: Element | undefined): Element[] =>
 
 export const oidOf = (element: Element | undefined): string =>
   element instanceof asn1.ber().ObjectIdentifier ? element.getValue() : "";
-
-export const integerOf = (element: Element | undefined): number =>
-  element instanceof asn1.ber().Integer ? Number(element.toBigInt()) : NaN;
-
-export const octetsOf = (element: Element | undefined): Uint8Array =>
-  element instanceof asn1.ber().OctetString ? element.valueBlock.valueHexView : new Uint8Array();

@@ -11,7 +11,6 @@ import type { RawSocket, StartTls, TlsPeer, TlsRole } from "../transport/transpo
 import { verifyChain } from "./chain.ts";
 import type { TlsContext } from "./context.ts";
 import { TlsError, tlsErrorOf } from "./errors.ts";
-import { peerWeaknessOf } from "./security-level.ts";
 import { requireServerSettings } from "./settings.ts";
 import { systemTimeMs } from "./system-time.ts";
 
@@ -202,7 +201,7 @@ export class Handshake implements Resource, SocketReceiver {
 }
 
 function verifyPeer(
-  { certificate, verifyError, withIssuers }: TlsPeer,
+  { certificate, verifyError }: TlsPeer,
   context: TlsContext,
   role: TlsRole,
   name: string | undefined,
@@ -222,9 +221,6 @@ function verifyPeer(
   if (authorities?.length === 0) return new TlsError("unknown-ca");
   const error = runtimeName === "Deno" ? verifyChain(certificate, purpose, authorities) : undefined;
   if (error !== undefined) return error;
-  const level = context.securityLevel;
-  const weakness = level > 0 && peerWeaknessOf(withIssuers?.() ?? certificate, authorities ?? [], level);
-  if (weakness) return new TlsError("bad-certificate", weakness);
   return name === undefined || isValidFor(name, certificate) ? undefined : new TlsError("wrong-name", name);
 }
 

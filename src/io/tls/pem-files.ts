@@ -2,13 +2,13 @@
 import { Buffer } from "node:buffer";
 import type { KeyObject, X509Certificate } from "node:crypto";
 import { join } from "node:path";
+import { readEditedFile } from "../files/edited-file.ts";
 import { fs } from "../files/file-system.ts";
 import { reasonOf } from "../reason.ts";
 import { builtin, runtimeName } from "../runtime.ts";
 import { decodeDer } from "./der.ts";
 import { type Purpose, trustedPurposes } from "./extensions.ts";
 import { parsePem, type PemBlock } from "./pem.ts";
-import { openPrivateKey } from "./private-key.ts";
 import { TlsSettingError, type TlsSettingKey, type TlsSettings } from "./settings.ts";
 import { systemTimeMs } from "./system-time.ts";
 
@@ -56,11 +56,19 @@ export function readPem(key: TlsSettingKey, path: string): PemBlock[] {
     const stats = fs.statSync(path);
     if (!stats.isFile()) throw new Error("Not a regular file");
     if (stats.size > MAX_FILE_BYTES) throw new Error("File too large");
-    return parsePem(fs.readFileSync(path, "latin1"));
+    const content = fs.readFileSync(path, "latin1");
+    // A directory of CAs may also contain binary files. UTF-16 has a NUL byte between the letters.
+    if (key === "caCertDir" && !content.replaceAll("\0", "").includes("-----BEGIN ")) return [];
+    const text = readEditedFile(path, () => content);
+    // Otherwise a bundle would silently lack that certificate.
+    if (/^[ \t]+-----BEGIN |^[^#\n]*-----BEGIN [A-Z\d ]+-----.*\S|^-----END .*-----BEGIN /m.test(text))
+      throw new Error("each line -----BEGIN must stand alone, without indentation");
+    return parsePem(text);
   });
 }
 
-function entryOf({ label, bytes }: PemBlock): Entry {
+function entryOf({ label, text }: PemBlock): Entry {
+  const bytes = Buffer.from(text.replaceAll(/^-----.*/gm, ""), "base64");
   const settings = label.startsWith("TRUSTED") ? decodeDer(bytes).rest : new Uint8Array();
   const der = bytes.subarray(0, bytes.length - settings.length);
   return {
@@ -99,19 +107,24 @@ function readKey(
 ): KeyObject {
   const block = readPem(key, path).find(({ label }) => label.endsWith("PRIVATE KEY"));
   if (block === undefined) throw new TlsSettingError(key, `${path} contains no PEM private key`);
-  const result = openPrivateKey(block, Buffer.from(passphrase));
-  if (typeof result !== "string") return result;
-  if (result === "damaged")
+  const isEncrypted = /^(-----BEGIN |Proc-Type: 4,)ENCRYPTED/m.test(block.text);
+  if (isEncrypted && passphrase.length === 0)
+    throw new TlsSettingError(passKey, `the passphrase for ${path} is missing`);
+  try {
+    const input = isEncrypted ? { key: block.text, passphrase: Buffer.from(passphrase) } : block.text;
+    return builtin("node:crypto").createPrivateKey(input);
+  } catch {
+    if (!isEncrypted)
+      throw new TlsSettingError(
+        key,
+        `the key in ${path} is damaged, or ${runtimeName} does not support its type`,
+      );
     throw new TlsSettingError(
-      key,
-      `the key in ${path} is damaged, or ${runtimeName} does not support its type`,
+      passKey,
+      `the passphrase for ${path} is wrong, or ${runtimeName} does not support the key's encryption. ` +
+        "In that case, convert the key with 'openssl pkcs8 -topk8 -v2 aes256'",
     );
-  throw new TlsSettingError(
-    passKey,
-    result === "passphrase"
-      ? `the passphrase for ${path} is ${passphrase ? "wrong" : "missing"}`
-      : `${runtimeName} does not support the encryption of ${path}, or the passphrase is wrong: convert the key with 'openssl pkcs8 -topk8 -v2 aes256'`,
-  );
+  }
 }
 
 /** Returns undefined if neither the certificate nor the key is set. */
@@ -147,7 +160,7 @@ export function listCaDirectory(path: string): string[] {
   });
 }
 
-/** Skips subdirectories, dangling links, files without certificates, and leaf certificates issued by a CA. */
+/** Skips subdirectories, dangling links, files without PEM certificates, and leaf certificates issued by a CA. */
 function authoritiesInDirectory(directory: string): Entry[] {
   return listCaDirectory(directory)
     .filter((path) =>

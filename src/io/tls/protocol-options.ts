@@ -1,7 +1,6 @@
 // Converts the protocol, cipher and session settings to node:tls options.
 import type { SecureContextOptions, SecureVersion } from "node:tls";
 import { builtin, runtimeName } from "../runtime.ts";
-import { formatPem } from "./pem.ts";
 import { readPem } from "./pem-files.ts";
 import { DEFAULT_SESSION_TIMEOUT_S, TlsSettingError, type TlsSettings } from "./settings.ts";
 
@@ -66,7 +65,7 @@ function ciphersOf({ ciphers: listed = "", ciphersuites }: TlsSettings): SecureC
 
 function dhParamsOf(path: string): SecureContextOptions {
   const block = readPem("dhParamsFile", path).find(({ label }) => label === "DH PARAMETERS");
-  const dhparam = block && formatPem(block);
+  const dhparam = block?.text;
   if (dhparam !== undefined && isAccepted({ dhparam })) return { dhparam };
   throw new TlsSettingError("dhParamsFile", `${path} contains no usable PEM DH parameters`);
 }

@@ -60,17 +60,19 @@ const SAFE_TO_IGNORE: { readonly [Key in TlsSettingKey]?: (settings: TlsSettings
 };
 
 /** Returns the settings that this runtime applies. Throws a TlsSettingError. */
-export function supportedSettings(
-  wanted: TlsSettings,
-  securityLevel: number,
-): { settings: TlsSettings; warnings: string[] } {
+export function supportedSettings(wanted: TlsSettings): { settings: TlsSettings; warnings: string[] } {
   if (isDenoBefore(OLDEST_DENO))
     throw new TlsSettingError(
       wanted.certFile ? "certFile" : "caCertFile",
       `TLS requires Deno ${OLDEST_DENO} or later, but this is ${runtime}`,
     );
+  if (runtimeName !== "Node" && wanted.ciphers?.includes("@SECLEVEL"))
+    throw new TlsSettingError(
+      "ciphers",
+      `@SECLEVEL needs OpenSSL, which ${runtimeName} lacks: remove it, or use Node`,
+    );
   const listed = versionsOf(wanted);
-  const protocols = usableVersions(listed, securityLevel).join(" ");
+  const protocols = usableVersions(listed).join(" ");
   if (protocols === "")
     throw new TlsSettingError("protocols", `${listed.at(-1)} is not supported on ${runtimeName}`);
   const settings: { -readonly [Key in TlsSettingKey]?: TlsSettings[Key] } = { ...wanted, protocols };
@@ -90,9 +92,8 @@ export function supportedSettings(
 }
 
 /** Returns the newest consecutive versions, because the runtimes take a range. Only Bun has TLS 1.0 and 1.1. */
-function usableVersions(listed: readonly string[], securityLevel: number): string[] {
-  const available =
-    runtimeName === "Bun" && securityLevel === 0 ? VERSIONS : VERSIONS.slice(VERSIONS.indexOf("TLSv1.2"));
+function usableVersions(listed: readonly string[]): string[] {
+  const available = runtimeName === "Bun" ? VERSIONS : VERSIONS.slice(VERSIONS.indexOf("TLSv1.2"));
   const upToNewest = available.slice(0, available.findLastIndex((each) => listed.includes(each)) + 1);
   return upToNewest.slice(upToNewest.findLastIndex((each) => !listed.includes(each)) + 1);
 }

@@ -1,7 +1,7 @@
 // TLS on Bun's native sockets. Each socket is upgraded on its own, because a TLS listener of Bun cannot change
 // its certificate. node:tls uses the same calls, but its streams cost more CPU time per request.
 import type { Socket } from "bun";
-import type { PeerCertificate, SecureContext } from "node:tls";
+import type { SecureContext } from "node:tls";
 import { codeOf } from "../reason.ts";
 import { guarded, handlers } from "./bun.ts";
 import type { RawSocket, TlsEvents, TlsRole } from "./transport.ts";
@@ -16,8 +16,6 @@ export function startBunTls<T>(
   const secured = guarded((socket: Secure, verifyError: unknown) =>
     events.secured(socket, {
       certificate: socket.getPeerCertificate(),
-      // Bun's type declarations omit the parameter `abbreviated`.
-      withIssuers: () => Reflect.apply(socket.getPeerCertificate, socket, [false]) as PeerCertificate,
       verifyError,
     }),
   );

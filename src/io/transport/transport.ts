@@ -118,8 +118,6 @@ export type TlsRole =
 export interface TlsPeer {
   /** Undefined or empty if the peer sent no certificate. */
   readonly certificate: PeerCertificate | undefined;
-  /** Returns the certificate with its `issuerCertificate` links. Only Bun needs it. */
-  readonly withIssuers?: () => PeerCertificate;
   /** Truthy if the certificate chain is invalid. Meaningless without a certificate. */
   readonly verifyError: unknown;
 }

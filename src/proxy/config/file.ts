@@ -1,10 +1,9 @@
-// Reads the proxy's YAML file from disk, with the same tolerance for encodings and line ends as redis.conf.
+// Reads the proxy's YAML file from disk, with the same rules for encodings and line ends as redis.conf.
 import { toUnicode } from "../../base/byte-text.ts";
 import { describeInvisibleMargin, describeLookalike } from "../../base/lookalikes.ts";
-import { readByteText } from "../../io/disk.ts";
 import { printWarning } from "../../io/process.ts";
 import { StartError } from "../../io/serving/start-error.ts";
-import { decodeFile } from "../../resp/file-encoding.ts";
+import { readEditedFile } from "../../io/files/edited-file.ts";
 import type { SettingsSource } from "./pool-fields.ts";
 import { type PoolSettings, readSettings } from "./settings.ts";
 
@@ -16,7 +15,7 @@ export function readSettingsFile(
   onDependency?: SettingsSource["onDependency"],
   warn: (text: string) => void = printWarning,
 ): readonly PoolSettings[] {
-  const lines = decodeFile(readByteText(file)).split(/\r*\n|\r/);
+  const lines = readEditedFile(file).split(/\r*\n/);
   const firstFinding = (describe: (line: string) => string | undefined): string | undefined => {
     const findings = lines.map((line) => describe(line.replace(TRAILING_COMMENT, "")));
     const index = findings.findIndex((finding) => finding !== undefined);

@@ -42,7 +42,8 @@ export class DataFileLock {
     try {
       this.acquire(path);
     } catch (error) {
-      if (!(error instanceof DiskError) || error.reason === this.#inUse || error.code === NO_LOCKS) throw error;
+      if (!(error instanceof DiskError) || error.reason === this.#inUse || error.code === NO_LOCKS)
+        throw error;
     }
   }
 

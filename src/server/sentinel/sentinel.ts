@@ -21,6 +21,7 @@ import { changeAt } from "../../io/files/tracked-file.ts";
 import { randomFraction, randomHex } from "../../io/random.ts";
 import type { Log } from "../../io/serving/log.ts";
 import { StartError } from "../../io/serving/start-error.ts";
+import { readEditedFile } from "../../io/files/edited-file.ts";
 import type { SentinelApi } from "../../sentinel/commands/handlers.ts";
 import { lineNames, readingOrder, readLine, savedId, writeLines } from "../../sentinel/configuration.ts";
 import type { SentinelEffect, SentinelEvent } from "../../sentinel/events.ts";
@@ -199,7 +200,7 @@ export class Sentinel implements SentinelApi {
   #save(): string | undefined {
     const { config, isDurable, users } = this.parts;
     try {
-      const old = readBeforeRewrite(this.#file);
+      const old = readEditedFile(this.#file, readBeforeRewrite);
       const text = rewriteConfiguration(old, config, { sentinelLines: writeLines(this.state), users });
       rewriteFile(this.#file, bytesOf(text), isDurable);
       return undefined;

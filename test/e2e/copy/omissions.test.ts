@@ -172,15 +172,15 @@ test("a manifest may have a byte order mark, and a file that it does not list is
   await takeBackup(source.target, path);
   const manifest = readFileSync(join(path, "manifest.json"), "utf8");
   writeFileSync(join(path, "shard-2.rdb"), "");
-  for (const encoding of ["utf8", "utf16le"] as const) {
-    writeFileSync(join(path, "manifest.json"), `\ufeff${manifest}`, encoding);
-    const warnings = [expect.stringContaining("shard-2.rdb is not read")];
-    expect(await failureOf(restoreFile(path, target))).toContain("shard-2.rdb is not read");
-    expect(await restoreFile(path, target, { replaces: true, allowsPartial: true })).toMatchObject({
-      keys: 1,
-      warnings,
-    });
-  }
+  writeFileSync(join(path, "manifest.json"), `\ufeff${manifest}`, "utf16le");
+  expect(await failureOf(restoreFile(path, target))).toContain("UTF-16");
+  writeFileSync(join(path, "manifest.json"), `\ufeff${manifest}`);
+  const warnings = [expect.stringContaining("shard-2.rdb is not read")];
+  expect(await failureOf(restoreFile(path, target))).toContain("shard-2.rdb is not read");
+  expect(await restoreFile(path, target, { replaces: true, allowsPartial: true })).toMatchObject({
+    keys: 1,
+    warnings,
+  });
 });
 
 test.each(variants(["psync", "scan"] as const, 1))(

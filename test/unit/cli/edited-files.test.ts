@@ -15,13 +15,11 @@ const scope = fileScope();
 const entriesOf = (profile: string) => readEntries(new Flags("status", ["--profile", profile]));
 
 describe.each<[string, (text: string) => Buffer]>([
-  ["UTF-16LE with CRLF", (text) => Buffer.from(`\ufeff${text.replaceAll("\n", "\r\n")}`, "utf16le")],
-  ["UTF-16BE without a byte order mark", (text) => Buffer.from(text, "utf16le").swap16()],
+  ["CRLF", (text) => Buffer.from(text.replaceAll("\n", "\r\n"))],
   [
     "UTF-8 with a byte order mark, without the last line end",
     (text) => Buffer.from(`\ufeff${text.trimEnd()}`),
   ],
-  ["CR line ends", (text) => Buffer.from(text.replaceAll("\n", "\r"))],
 ])("%s", (_, encode) => {
   test("init adds hosts and a Secret", async () => {
     const directory = tempDir(scope);
@@ -49,6 +47,15 @@ describe.each<[string, (text: string) => Buffer]>([
   });
 });
 
+test("a local cluster leaves a file in UTF-16 unchanged", () => {
+  const directory = tempDir(scope);
+  const [path, bytes] = [join(directory, "redis.conf"), Buffer.from("\ufeffhz 20\r\n", "utf16le")];
+  writeFileSync(path, bytes);
+  expect(() => makeNodeConfiguration(directory, "/new.conf")).toThrow("UTF-16");
+  expect(() => setMaster(path, "b 2")).toThrow("UTF-16");
+  expect(readFileSync(path)).toEqual(bytes);
+});
+
 test("init does not append to a profile with mixed encodings", async () => {
   const directory = tempDir(scope);
   await mustInit(directory, "--hosts", "a=127.0.0.11");
@@ -56,7 +63,7 @@ test("init does not append to a profile with mixed encodings", async () => {
   const before = filesIn(directory)["admin.profile"];
   expect(await runInit(directory, "--hosts", "b=127.0.0.12")).toMatchObject({
     code: 1,
-    output: expect.stringContaining("save it as UTF-8"),
+    output: expect.stringContaining("save the whole file as UTF-8"),
   });
   expect(filesIn(directory)["admin.profile"]).toBe(before);
 });

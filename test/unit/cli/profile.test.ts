@@ -107,11 +107,16 @@ test("paths are relative to the profile, also through a symbolic link", () => {
 test.each([
   ["blank lines", Buffer.from("secret\r\n\r\n  ")],
   ["a byte order mark", Buffer.from("\ufeffsecret")],
-  ["UTF-16", Buffer.from("\ufeffsecret\r\n", "utf16le")],
 ])("a pass-file may have %s", (_, content) => {
   const profile = profileWith("address a:1\npass-file saved");
   writeFileSync(join(dirname(profile), "saved"), content);
   expect(readEntries(flagsOf("status", "", profile)).map(summaryOf)).toEqual(["a:1 secret"]);
+});
+
+test("a pass-file in UTF-16 is refused", () => {
+  const profile = profileWith("address a:1\npass-file saved");
+  writeFileSync(join(dirname(profile), "saved"), "\ufeffsecret\r\n", "utf16le");
+  expect(() => readEntries(flagsOf("status", "", profile)).map(summaryOf)).toThrow(/pass-file.*UTF-16/);
 });
 
 test("rest gets all addresses", () =>

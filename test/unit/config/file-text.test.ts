@@ -28,15 +28,8 @@ const utf16be = (text: string): string => Buffer.from(text, "utf16le").swap16().
 
 describe.each<[string, (text: string) => string]>([
   ["UTF-8 with a byte order mark", (text) => fromUnicode(`\ufeff${text}`)],
-  ["concatenated files with byte order marks", (text) => fromUnicode(text.replaceAll(/^(?=.)/gm, "\ufeff"))],
   ["CRLF", (text) => fromUnicode(text.replaceAll("\n", "\r\n"))],
   ["CR CR LF", (text) => fromUnicode(text.replaceAll("\n", "\r\r\n"))],
-  ["CR", (text) => fromUnicode(text.replaceAll("\n", "\r"))],
-  ["CR, and LF at the end", (text) => fromUnicode(text.replaceAll(/\n(?!$)/g, "\r"))],
-  ["UTF-16LE with CRLF", (text) => utf16le(`\ufeff${text.replaceAll("\n", "\r\n")}`)],
-  ["UTF-16BE", (text) => utf16be(`\ufeff${text}`)],
-  ["UTF-16LE without a byte order mark", utf16le],
-  ["UTF-16BE without a byte order mark", utf16be],
 ])("%s", (_, save) => {
   test("is read as the main file, as an included file and from standard input", () => {
     const included = start(["a.conf"], { "a.conf": save("include b.conf\n"), "b.conf": save(CLEAN) });
@@ -121,8 +114,34 @@ test("a comment in the proxy's file may contain any character", () => {
   expect(readPools(fromUnicode(POOL.replace("22121", "22121 # \u00a0note\u00a0")))).toHaveLength(1);
 });
 
-test("the error for UTF-16 text appended to a UTF-8 file names the encoding", () => {
-  expect(failure(() => fromFile(`port 7000\n${utf16le("hz 20\r\n")}`))).toContain("UTF-16");
+describe.each<[string, (text: string) => string, string]>([
+  [
+    "UTF-16LE with CRLF",
+    (text) => utf16le(`\ufeff${text.replaceAll("\n", "\r\n")}`),
+    "line 1 contains a NUL byte, as UTF-16",
+  ],
+  ["UTF-16BE without a byte order mark", utf16be, "line 1 contains a NUL byte, as UTF-16"],
+  ["UTF-16 appended to UTF-8", (text) => `# a\n${utf16le(text)}`, "line 2 contains a NUL byte, as UTF-16"],
+  [
+    "CR line ends after a comment",
+    (text) => `# a\n${text}`.replaceAll("\n", "\r"),
+    "line 1 ends in a CR without an LF",
+  ],
+  [
+    "concatenated files",
+    (text) => fromUnicode(`\ufeff# a\n\ufeff${text}`),
+    "line 2 starts with a byte order mark",
+  ],
+])("%s", (_, save, problem) => {
+  test("is refused as the main file, as an included file, from standard input and by the proxy", () => {
+    for (const read of [
+      () => fromFile(save(CLEAN)),
+      () => start(["a.conf"], { "a.conf": "include b.conf\n", "b.conf": save(CLEAN) }),
+      () => start(["-"], {}, save(CLEAN)),
+      () => readPools(save(POOL)),
+    ])
+      expect(read).toThrow(problem);
+  });
 });
 
 test.each([
@@ -130,9 +149,8 @@ test.each([
   [fromUnicode("a\u00a0b"), fromUnicode("a\u00a0b")],
   [fromUnicode("voilà"), fromUnicode("voilà")],
   [fromUnicode('"\ufeffa"'), fromUnicode("\ufeffa")],
-  [fromUnicode('"a\r\ufeffb"'), fromUnicode("a\r\ufeffb")],
   ["\xff\xa0", "\xff\xa0"],
-  ['"a\rb"', "a\rb"],
+  ['"a\\rb"', "a\rb"],
 ])("the value %p keeps its bytes", (written, value) => {
   expect(fromFile(`requirepass ${written}\nhz 20\n`).text("requirepass")).toBe(value);
 });

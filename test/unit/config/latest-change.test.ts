@@ -33,7 +33,7 @@ const linesOf = (name: string, value: number, permissions = ""): string[] =>
 function writeVariant(random: Random, path: string, lines: readonly string[]): void {
   const padded = [...lines, "", `# ${random.below(100)}`].map((line) => line + random.pick(["", " ", "\t"]));
   const text = random.shuffle(padded).join(random.pick(["\n", "\r\n"]));
-  writeFileSync(path, random.pick([text, `\ufeff${text}`, Buffer.from(`\ufeff${text}`, "utf16le")]));
+  writeFileSync(path, random.pick([text, `\ufeff${text}`, text.replaceAll("\n", "\r\n")]));
 }
 
 const readLines = (path: string): string[] =>

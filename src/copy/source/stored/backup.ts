@@ -7,6 +7,7 @@ import { count, grouped, sizeText, sum } from "../../../base/numbers.ts";
 import { quoteIfNeeded } from "../../../base/words.ts";
 import { OperatorError } from "../../../client/errors.ts";
 import { crc32a } from "../../../io/hash.ts";
+import { findEncodingProblem } from "../../../base/file-encoding.ts";
 import { RdbError } from "../../../rdb/errors.ts";
 import type { StoredIndex } from "../../../rdb/indexes/stored-index.ts";
 import { ownsDatabase, type SlotLayout } from "../../key-slots.ts";
@@ -188,10 +189,8 @@ function readManifest(stored: BackupFiles): ReturnType<typeof parseManifest> {
     );
   if (sizeBytes === undefined) throw new OperatorError(`${stored.path} ${stored.explainNoManifest()}`);
   if (sizeBytes > MAX_MANIFEST_BYTES) throw new OperatorError(`${path} is too large for a manifest`);
-  // The decoder removes a byte order mark, which editors and PowerShell add.
   const text = stored.readManifest();
-  return parseManifest(
-    new TextDecoder(text.startsWith("\xff\xfe") ? "utf-16le" : "utf-8").decode(bytesOf(text)),
-    path,
-  );
+  const problem = findEncodingProblem(text);
+  if (problem !== undefined) throw new OperatorError(`cannot read ${path}: ${problem}`);
+  return parseManifest(new TextDecoder().decode(bytesOf(text)), path);
 }

@@ -101,11 +101,7 @@ test("a frozen process keeps the directory, even against another port", async ()
   const waiting = new Opener(scope, options, "node");
   await waiting.url;
   owner.child.kill("SIGSTOP");
-  const late = new Opener(
-    scope,
-    { ...options, port: await freePort(), timeoutMs: 100 },
-    "node",
-  );
+  const late = new Opener(scope, { ...options, port: await freePort(), timeoutMs: 100 }, "node");
   await expect(late.url).rejects.toThrow(
     `process ${owner.child.pid} has ${options.dir} open, but its server has not`,
   );
@@ -146,7 +142,7 @@ describe.skipIf(!hasNamespaces)("in a container", () => {
     const options = await newOptions();
     const container = new Opener(scope, options, "node", inContainer(options.dir, "--net"));
     await container.command("SET", "key", "value");
-      await expect(new Opener(scope, options, "node").url).rejects.toThrow("of another container");
+    await expect(new Opener(scope, options, "node").url).rejects.toThrow("of another container");
     await container.child.stop("SIGKILL");
     const next = Array.from({ length: repetitions(2, 3) }, () => new Opener(scope, options, "node"));
     for (const opener of next) expect(await opener.command("GET", "key")).toBe("value");

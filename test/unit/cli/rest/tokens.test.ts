@@ -18,13 +18,15 @@ test.each([
   ["LF", TEXT],
   ["a byte order mark and CRLF", `\ufeff${TEXT.replaceAll("\n", "\r\n")}`],
   ["no last line end", TEXT.trimEnd()],
-  ["UTF-16", Buffer.from(`\ufeff${TEXT}`, "utf16le")],
 ])("reads a file with %s", (_, content) => {
   expect(read(content)).toEqual([
     { token: FIRST, isReadOnly: false, origin: `${file}, line 2` },
     { token: SECOND, username: "zoë", password: "a #b=à", isReadOnly: true, origin: `${file}, line 4` },
   ]);
 });
+
+test("a file in UTF-16 is refused", () =>
+  expect(() => read(Buffer.from(`\ufeff${TEXT}`, "utf16le"))).toThrow("UTF-16"));
 
 test.each([
   [FIRST.slice(0, -1), "the token is too short"],

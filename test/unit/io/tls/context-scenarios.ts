@@ -84,28 +84,42 @@ export const contextScenarios: Scenarios = {
     await f.pair();
   },
 
-  "keys open with every common encryption"(f) {
+  "a key opens with OpenSSL's default encryptions, and another one opens or is named"(f) {
     const encrypt = (options: string): string =>
       f.ca.write(openssl(`${options} -passout pass:sécret`, f.server.pem.key));
-    const digests = ["SHA1", "SHA224", "SHA384", "SHA512"].map((name) => `-v2 aes256 -v2prf hmacWith${name}`);
-    const schemes = [...digests, "-v2 des3", "-scrypt"].map((scheme) => `pkcs8 -topk8 ${scheme}`);
-    for (const keyFile of [...schemes, "ec -aes128"].map(encrypt)) {
-      expectRefusal(f, { keyFilePass: "other", keyFile }, /^the passphrase .* is wrong$/);
+    for (const keyFile of ["pkcs8 -topk8 -v2 aes256", "ec -aes128"].map(encrypt)) {
+      expectRefusal(f, { keyFilePass: "other", keyFile }, /^the passphrase .* is wrong/);
       assert.ok(new TlsContext({ ...f.server.files, keyFile, keyFilePass: "sécret" }));
     }
-    if (runtimeName === "Node") return;
     const keyFile = encrypt("pkcs8 -topk8 -v2 aria256");
-    expectRefusal(f, { keyFilePass: "sécret", keyFile }, /does not support the encryption/);
+    if (runtimeName === "Node")
+      assert.ok(new TlsContext({ ...f.server.files, keyFile, keyFilePass: "sécret" }));
+    else expectRefusal(f, { keyFilePass: "sécret", keyFile }, /does not support the key's encryption/);
   },
 
-  async "PEM files load as editors and templates save them"(f) {
-    const variants: ((text: string) => string | Buffer)[] = [
+  "a PEM file that would be misread is refused with the cause"(f) {
+    const { cert } = f.ca.pem;
+    const cases: [string | Buffer, RegExp][] = [
+      [Buffer.from(`\ufeff${cert}`, "utf16le"), /UTF-16/],
+      [cert.replaceAll("\n", "\r"), /CR without an LF/],
+      [`${cert}\ufeff${cert}`, /byte order mark/],
+      [cert + cert.replaceAll(/^/gm, "  "), /must stand alone/],
+      [cert + cert.replaceAll("\n", "\\n"), /must stand alone/],
+      [cert.trim() + cert, /must stand alone/],
+    ];
+    for (const [content, reason] of cases) {
+      const caCertDir = mkdtempSync(join(f.directory, "cas"));
+      const caCertFile = join(caCertDir, "ca.pem");
+      writeFileSync(caCertFile, content);
+      for (const change of [{ caCertFile }, { caCertDir }]) expectRefusal(f, change, reason);
+    }
+  },
+
+  async "PEM files load with a byte order mark, CRLF and explanatory text"(f) {
+    const variants: ((text: string) => string)[] = [
       (text) => `\ufeff${text}`,
-      (text) => Buffer.from(`\ufeff${text}`, "utf16le"),
       (text) => `Bag Attributes\n  friendlyName: é\n${text.trim()}`,
-      ...["\r\n", "\r", " \t\n", "\n\n", "\n  ", " ", "\\n"].map(
-        (end) => (text: string) => text.replaceAll("\n", end),
-      ),
+      (text) => text.replaceAll("\n", "\r\n"),
     ];
     const { pem, files } = f.server;
     const caCertFile = f.ca.write("");

@@ -176,69 +176,16 @@ export const handshakeScenarios: Scenarios = {
     await f.expectFailure("cipher");
   },
 
-  async "a security level rejects weak keys and signatures"(f) {
-    const issue = (subject: string, options: string, issuer = f.ca.pem, isCa = false) =>
-      opensslCertificate(
-        f.directory,
-        { subject, extensions: `basicConstraints=CA:${isCa}`, options },
-        issuer,
-      );
-    const p256 = "-newkey ec -pkeyopt ec_paramgen_curve:P-256";
-    const weakCa = issue("/CN=middle", "-newkey rsa:1024", f.ca.pem, true);
-    const underWeakCa = issue("/CN=leaf", p256, weakCa);
-    const weak = [
-      issue("/CN=small", "-newkey rsa:1024"),
-      issue("/CN=sha1", `${p256} -sha1`),
-      { key: underWeakCa.key, cert: underWeakCa.cert + weakCa.cert },
-    ];
+  async "a security level rejects a weak key under Node, and is refused elsewhere"(f) {
+    const settings = { ...f.server.files, ciphers: "DEFAULT:@SECLEVEL=2" };
+    if (runtimeName !== "Node") return assert.throws(() => f.context.reconfigure(settings), /needs OpenSSL/);
+    f.context.reconfigure(settings);
     await f.listen();
-    for (const ciphers of ["DEFAULT@SECLEVEL=1", "@SECLEVEL=0:HIGH", "DEFAULT:@SECLEVEL=2"]) {
-      f.context.reconfigure({ ...f.server.files, ciphers });
-      for (const protocols of ["TLSv1.2", "TLSv1.3"])
-        await exchange(...(await f.pair({ ...f.client.files, ciphers, protocols })));
-    }
-    for (const { cert, key } of weak) {
-      const files = { certFile: f.ca.write(cert), keyFile: f.ca.write(key) };
-      if (runtimeName === "Deno") continue; // rustls rejects these certificates at any level
-      if (runtimeName === "Bun")
-        assert.throws(() => f.context.reconfigure({ ...f.context.settings, ...files }), /@SECLEVEL=2/);
-      const socket = f.tlsSocket({
-        cert,
-        key,
-        ciphers: runtimeName === "Node" ? "DEFAULT:@SECLEVEL=0" : "DEFAULT",
-      });
-      socket.write("PING\r\n");
-      await f.expectFailure("bad-certificate");
-    }
-  },
-
-  async "a security level rejects weak protocols and ciphers"(f) {
-    if (runtimeName !== "Bun") return;
-    const rsa = (bits: number) => {
-      const request = {
-        subject: "/CN=rsa",
-        extensions: "basicConstraints=CA:FALSE",
-        options: `-newkey rsa:${bits}`,
-      };
-      const { cert, key } = opensslCertificate(f.directory, request, f.ca.pem);
-      return { ...f.server.files, certFile: f.ca.write(cert), keyFile: f.ca.write(key) };
-    };
-    const server = { ...rsa(3072), protocols: "TLSv1.1 TLSv1.2" };
-    await f.listen();
-    for (const [level, client, failure] of [
-      [1, { minVersion: "TLSv1.1", maxVersion: "TLSv1.1" }, "protocol"],
-      [1, { sigalgs: "RSA+SHA1:ECDSA+SHA256", ciphers: "ECDHE" }, "cipher"],
-      [3, { ciphers: "AES128-GCM-SHA256" }, "cipher"],
-    ] as const) {
-      f.context.reconfigure({ ...server, ciphers: `DEFAULT:@SECLEVEL=${level - 1}` });
-      f.tlsSocket({ ...f.client.pem, ...client });
-      await until(() => f.accepted.shift());
-      f.context.reconfigure({ ...server, ciphers: `DEFAULT:@SECLEVEL=${level}` });
-      f.tlsSocket({ ...f.client.pem, ...client });
-      await f.expectFailure(failure);
-    }
-    assert.throws(() => f.context.reconfigure({ ...rsa(2048), ciphers: "DEFAULT:@SECLEVEL=3" }), /too small/);
-    assert.throws(() => f.context.reconfigure({ ...server, ciphers: "DEFAULT:@SECLEVEL=4" }), /up to 3/);
+    await exchange(...(await f.pair()));
+    const request = { subject: "/CN=small", extensions: "basicConstraints=CA:FALSE", options: "-newkey rsa:1024" };
+    const { cert, key } = opensslCertificate(f.directory, request, f.ca.pem);
+    f.tlsSocket({ cert, key, ciphers: "DEFAULT:@SECLEVEL=0" }).write("PING\r\n");
+    await f.expectFailure("bad-certificate");
   },
 
   async "the server's cipher order applies on request"(f) {

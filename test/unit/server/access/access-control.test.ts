@@ -208,11 +208,16 @@ describe("the ACL file", () => {
   const TEXT = "# users\n\n user u on\t>pw  ~* +get \n";
   test.each([
     ["CRLF", TEXT.replaceAll("\n", "\r\n")],
-    ["CR", TEXT.replaceAll("\n", "\r")],
     ["a byte order mark", `\ufeff${TEXT}`],
-    ["UTF-16", Buffer.from(`\ufeff${TEXT}`, "utf16le")],
   ])("is read with comments, tabs and %s", (_, content) => {
     expect(withFile(content).admin.chunk("AUTH u pw\r\nGET k\r\n")).toBe(`${OK}$-1\r\n`);
+  });
+
+  test.each([
+    [TEXT.replaceAll("\n", "\r"), "CR without an LF"],
+    [Buffer.from(`\ufeff${TEXT}`, "utf16le"), "UTF-16"],
+  ])("is refused if it would be misread (%#)", (content, problem) => {
+    expect(() => withFile(content)).toThrow(problem);
   });
 
   test("leaves requirepass in effect unless it defines the default user", () => {
