@@ -6,6 +6,7 @@ import { codeOf, reasonOf } from "../../io/reason.ts";
 import { BucketError } from "../store.ts";
 import { CredentialCache, type CredentialProvider, fromEnvironment } from "./credentials.ts";
 import { rootUrlOf, type S3Location, variable } from "./location.ts";
+import { elementsOf, rootOf, textOf } from "./xml.ts";
 
 /** Shorter than the time that a lease has left at its renewal, so that a retry can still succeed. */
 const REPLY_TIMEOUT_MS = 3000;
@@ -15,7 +16,6 @@ const MIN_BYTES_PER_MS = 64;
 const TRANSIENT_CODES = /^(RequestTimeout|ExpiredToken|InternalError|SlowDown|RequestTimeTooSkewed)$/;
 const TRANSIENT_STATUSES = new Set([408, 409, 429]);
 const MAX_MESSAGE_LENGTH = 300;
-const ENTITIES: Readonly<Record<string, string>> = { amp: "&", lt: "<", gt: ">", quot: '"', apos: "'" };
 
 export interface S3Options {
   /** Default: the `AWS_` variables, as for the others. */
@@ -46,16 +46,6 @@ export interface S3Reply {
   readonly atMs: number;
 }
 
-export const textOf = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
-
-/** Returns the text of the first element with this name. The replies of S3 need no XML parser beyond this. */
-export const elementOf = (xml: string, name: string): string | undefined =>
-  new RegExp(`<${name}>([^<]*)</${name}>`)
-    .exec(xml)?.[1]
-    ?.replace(/&(?:#(\d+|x[\da-f]+)|(\w+));/gi, (whole, code?: string, entity?: string) =>
-      code === undefined ? (ENTITIES[entity!] ?? whole) : String.fromCharCode(Number(`0${code}`)),
-    );
-
 export class S3Http {
   readonly #credentials: CredentialCache;
   readonly #endpoint: string | undefined;
@@ -83,14 +73,14 @@ export class S3Http {
     const atMs = Date.parse(headers.get("date") ?? "");
     if (!Number.isNaN(atMs)) this.#clockOffsetMs = atMs - nowMs();
     // A POST can fail after its status 200 was sent.
-    const xml = ok && request.method !== "POST" ? "" : textOf(bytes);
-    if (ok && !xml.includes("<Error>")) return { errorCode: undefined, headers, bytes, atMs };
-    const errorCode = elementOf(xml, "Code") ?? (status === 412 ? "PreconditionFailed" : `HTTP ${status}`);
+    const xml = ok && request.method !== "POST" ? undefined : rootOf(bytes);
+    if (ok && elementsOf(xml, "Error").length === 0) return { errorCode: undefined, headers, bytes, atMs };
+    const errorCode = textOf(xml, "Code") ?? (status === 412 ? "PreconditionFailed" : `HTTP ${status}`);
     if (request.expected?.includes(errorCode) === true) return { errorCode, headers, bytes, atMs };
     if (status === 403 || errorCode === "ExpiredToken") this.#credentials.onRefused();
-    const hasMoved = this.#adoptRegion(headers.get("x-amz-bucket-region") ?? elementOf(xml, "Region"));
+    const hasMoved = this.#adoptRegion(headers.get("x-amz-bucket-region") ?? textOf(xml, "Region"));
     const isTransient = status >= 500 ? status !== 501 : TRANSIENT_STATUSES.has(status);
-    const message = elementOf(xml, "Message");
+    const message = textOf(xml, "Message");
     throw this.error(
       `${request.method} failed with ${errorCode}${message === undefined ? "" : `: ${message}`}`,
       isTransient || hasMoved || TRANSIENT_CODES.test(errorCode),

@@ -1,8 +1,9 @@
 // Implements ObjectStore with the S3 API. Load this module on first use: it imports the signing library.
 import { md5 } from "../../io/hash.ts";
 import type { ListedPage, ObjectRange, ObjectStore, StoredObject, WriteCondition } from "../store.ts";
-import { elementOf, S3Http, type S3Options, type S3Reply, textOf } from "./http.ts";
+import { S3Http, type S3Options, type S3Reply } from "./http.ts";
 import { parseLocation } from "./location.ts";
+import { elementsOf, rootOf, textOf } from "./xml.ts";
 
 const encoder = new TextEncoder();
 
@@ -49,21 +50,17 @@ export class S3Store implements ObjectStore {
       query,
       isSlow: token !== undefined,
     });
-    const xml = textOf(bytes);
     // A reply that is taken for an empty listing would start an empty server.
-    this.#require(xml.includes("</ListBucketResult>") || undefined);
-    const objects = xml
-      .split("<Contents>")
-      .slice(1)
-      .map((part) => ({
-        key: this.#require(elementOf(part, "Key")).slice(this.#prefix.length),
-        sizeBytes: Number(this.#require(elementOf(part, "Size"))),
-        ageMs: atMs - Date.parse(elementOf(part, "LastModified") ?? ""),
-      }));
-    const isLast = elementOf(xml, "IsTruncated") !== "true";
+    const xml = this.#require(elementsOf(rootOf(bytes), "ListBucketResult")[0]);
+    const objects = elementsOf(xml, "Contents").map((part) => ({
+      key: this.#require(textOf(part, "Key")).slice(this.#prefix.length),
+      sizeBytes: Number(this.#require(textOf(part, "Size"))),
+      ageMs: atMs - Date.parse(textOf(part, "LastModified") ?? ""),
+    }));
+    const isLast = textOf(xml, "IsTruncated") !== "true";
     return {
       objects,
-      nextToken: isLast ? undefined : this.#require(elementOf(xml, "NextContinuationToken")),
+      nextToken: isLast ? undefined : this.#require(textOf(xml, "NextContinuationToken")),
     };
   }
 
@@ -80,7 +77,7 @@ export class S3Store implements ObjectStore {
       key: this.#prefix + key,
       query: { uploads: "" },
     });
-    return this.#require(elementOf(textOf(bytes), "UploadId"));
+    return this.#require(textOf(rootOf(bytes), "UploadId"));
   }
 
   async uploadPart(key: string, uploadId: string, number: number, body: Uint8Array): Promise<string> {
@@ -100,7 +97,7 @@ export class S3Store implements ObjectStore {
       body,
       isSlow: true,
     } as const;
-    this.#require(elementOf(textOf((await this.#http.send(request)).bytes), "ETag"));
+    this.#require(textOf(rootOf((await this.#http.send(request)).bytes), "ETag"));
   }
 
   async abortUpload(key: string, uploadId: string): Promise<void> {

@@ -1,6 +1,6 @@
 // Requests credentials with a session token from MinIO's AssumeRole.
 import { AwsClient } from "aws4fetch";
-import { elementOf } from "../../../src/bucket/s3/http.ts";
+import { rootOf, textOf } from "../../../src/bucket/s3/xml.ts";
 import type { BucketStore } from "../bucket-stores.ts";
 
 /** The credentials are valid for an hour. */
@@ -11,12 +11,13 @@ export async function temporaryCredentials(store: BucketStore) {
     headers: { "content-type": "application/x-www-form-urlencoded" },
     body: "Action=AssumeRole&Version=2011-06-15&DurationSeconds=3600",
   });
-  const xml = await response.text();
-  if (!response.ok) throw new Error(`AssumeRole failed: ${xml}`);
+  const body = await response.bytes();
+  const xml = rootOf(body);
+  if (!response.ok) throw new Error(`AssumeRole failed: ${new TextDecoder().decode(body)}`);
   return {
-    accessKeyId: elementOf(xml, "AccessKeyId")!,
-    secretAccessKey: elementOf(xml, "SecretAccessKey")!,
-    sessionToken: elementOf(xml, "SessionToken")!,
-    expiration: new Date(elementOf(xml, "Expiration")!),
+    accessKeyId: textOf(xml, "AccessKeyId")!,
+    secretAccessKey: textOf(xml, "SecretAccessKey")!,
+    sessionToken: textOf(xml, "SessionToken")!,
+    expiration: new Date(textOf(xml, "Expiration")!),
   };
 }

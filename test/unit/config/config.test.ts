@@ -5,7 +5,7 @@ import { quote, quoteIfNeeded, splitWords } from "../../../src/base/words.ts";
 import { argumentOf, readArguments } from "../../../src/config/arguments.ts";
 import { Config } from "../../../src/config/config.ts";
 import { DIRECTIVES } from "../../../src/config/directives.ts";
-import { editDistance, nearest } from "../../../src/config/nearest.ts";
+import { nearest } from "../../../src/config/nearest.ts";
 import { rewriteConfiguration } from "../../../src/config/rewrite.ts";
 import {
   accept,
@@ -323,9 +323,8 @@ describe("configuration at startup", () => {
 });
 
 test("a name is suggested only if its edit distance is small", () => {
-  expect(editDistance("ab", "ba")).toBe(1);
-  expect(editDistance("kitten", "sitting")).toBe(3);
-  expect(editDistance("", "abc")).toBe(3);
+  expect(nearest("prot", ["port"])).toBe("port");
+  expect(nearest("pxxt", ["port"])).toBeUndefined();
   expect(nearest("max_memory", ["maxmemory", "maxclients"])).toBe("maxmemory");
   expect(nearest("zzz", ["port"])).toBeUndefined();
 });
