@@ -137,8 +137,7 @@ export class Users {
   /** Creates a user, or replaces its rules in place, so that its clients keep their user. */
   define(name: string, rules: UserRules): void {
     this.onRevised?.();
-    const user = this.#byName.get(name) ?? new User(name, rules);
-    this.#byName.set(name, user);
+    const user = this.#byName.getOrInsertComputed(name, () => new User(name, rules));
     user.rules = rules;
     this.onChanged(new Set([user]));
   }

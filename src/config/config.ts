@@ -215,9 +215,7 @@ export class Config implements Configuration {
 
   /** Runs `watcher` after each change of the directive. */
   onChange<N extends Name>(name: N, watcher: Watcher<ValueOf<N>>): void {
-    const watchers = this.#watchers.get(name) ?? [];
-    watchers.push(watcher as Watcher<never>);
-    this.#watchers.set(name, watchers);
+    this.#watchers.getOrInsert(name, []).push(watcher as Watcher<never>);
   }
 
   /** Runs `prepare` once for each CONFIG SET that names any of the directives. For effects without rollback. */

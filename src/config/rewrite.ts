@@ -42,7 +42,7 @@ export function rewriteConfiguration(
   }
   for (const [name = "", ...words] of sentinelLines) {
     const key = `sentinel ${name}`;
-    unwritten.set(key, [...(unwritten.get(key) ?? []), [key, ...words.map(quoteIfNeeded)].join(" ")]);
+    unwritten.getOrInsert(key, []).push([key, ...words.map(quoteIfNeeded)].join(" "));
   }
   if (users === undefined)
     unwritten.set(

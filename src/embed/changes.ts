@@ -48,9 +48,7 @@ function* slotsGainedBy(
   const gained = new Map<ClusterMember | undefined, number[]>();
   forEachSlotNotIn(now.get(to)!.slots, before.get(to)?.slots ?? emptyBitmap(), (slot) => {
     const [from] = [...before].find(([, { slots }]) => hasSlot(slots, slot)) ?? [];
-    const slots = gained.get(from);
-    if (slots === undefined) gained.set(from, [slot]);
-    else slots.push(slot);
+    gained.getOrInsert(from, []).push(slot);
   });
   for (const [from, slots] of gained) yield { type: "slots", slots: rangesOf(slots), from, to };
 }

@@ -22,8 +22,7 @@ export async function fill(
   const links = new Map<EmbeddedNode, Promise<CommandLink>>();
   const write = async (key: string, i: number): Promise<void> => {
     const { node } = ownerOf(key);
-    let link = links.get(node);
-    if (link === undefined) links.set(node, (link = CommandLink.open(node.target, READY_TIMEOUT_MS)));
+    const link = links.getOrInsertComputed(node, () => CommandLink.open(node.target, READY_TIMEOUT_MS));
     await (await link).ask("SET", key, `value:${i}`);
     call.steps++;
   };

@@ -450,6 +450,10 @@ export class InputFile implements Resource {
     this.abort();
   }
 
+  [Symbol.dispose](): void {
+    this.close();
+  }
+
   abort(): void {
     const file = this.#file;
     this.#file = NO_FILE;

@@ -34,5 +34,5 @@ export function codeOf(error: unknown): string {
 }
 
 export function reasonOf(error: unknown): string {
-  return WORDS[codeOf(error)] ?? (error instanceof Error ? error.message : String(error));
+  return WORDS[codeOf(error)] ?? (Error.isError(error) ? error.message : String(error));
 }

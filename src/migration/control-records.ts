@@ -63,10 +63,6 @@ export function parseSlots(text: string): number[] {
  */
 export function slotsByTarget(targets: ReadonlyMap<number, NodeId>): ReadonlyMap<NodeId, readonly number[]> {
   const byTarget = new Map<NodeId, number[]>();
-  for (const [slot, target] of targets) {
-    const slots = byTarget.get(target);
-    if (slots === undefined) byTarget.set(target, [slot]);
-    else slots.push(slot);
-  }
+  for (const [slot, target] of targets) byTarget.getOrInsert(target, []).push(slot);
   return byTarget;
 }

@@ -54,7 +54,7 @@ export class Catalog extends VersionedCatalog<IndexDefinition> {
       for (const entry of indexes.toSorted(
         (a, b) => b.version.counter - a.version.counter || (a.name < b.name ? -1 : 1),
       ))
-        for (const each of entry.definition.aliases) byAlias.set(each, [...(byAlias.get(each) ?? []), entry]);
+        for (const each of entry.definition.aliases) byAlias.getOrInsert(each, []).push(entry);
     }
     return this.#byAlias.get(alias) ?? [];
   }

@@ -97,9 +97,7 @@ export class MoveList {
 
   add(slot: number, source: string, target: string): void {
     const pair = `${source} ${target}`;
-    const move = this.#byPair.get(pair);
-    if (move === undefined) this.#byPair.set(pair, { source, target, slots: [slot] });
-    else move.slots.push(slot);
+    this.#byPair.getOrInsert(pair, { source, target, slots: [] }).slots.push(slot);
   }
 
   /** Returns the moves in the order of their lowest slots. */

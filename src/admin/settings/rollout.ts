@@ -35,7 +35,7 @@ export const membersOf = ({ entry }: LiveCluster): NodeLine[] =>
 export function describeChanges(changes: ReadonlyMap<string, readonly string[]>): string[] {
   const addressesByText = new Map<string, string[]>();
   for (const [address, texts] of changes)
-    for (const text of texts) addressesByText.set(text, [...(addressesByText.get(text) ?? []), address]);
+    for (const text of texts) addressesByText.getOrInsert(text, []).push(address);
   return Array.from(addressesByText, ([text, addresses]) =>
     addresses.length === changes.size ? `  ${text}` : `  ${text} (on ${addresses.join(", ")})`,
   );

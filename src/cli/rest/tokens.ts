@@ -50,8 +50,7 @@ export function readTokenFile(file: string, onInvalid?: (error: StartError) => v
     try {
       const entry = parseLine(line.replace(QUOTED_OR_COMMENT, "$1"), `${file}, line ${index + 1}`);
       if (entry === undefined) continue;
-      const first = entries.get(entry.token) ?? entry;
-      entries.set(entry.token, first);
+      const first = entries.getOrInsert(entry.token, entry);
       if (first === entry) continue;
       ambiguous.add(first);
       throw new StartError(`${entry.origin}: the token is already defined in ${first.origin}`);

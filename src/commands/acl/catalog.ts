@@ -7,9 +7,7 @@ import type { CommandTable } from "../table.ts";
 const catalogs = new WeakMap<CommandTable, Catalog>();
 
 export function catalogOf(table: CommandTable): Catalog {
-  const catalog = catalogs.get(table) ?? buildCatalog(table);
-  catalogs.set(table, catalog);
-  return catalog;
+  return catalogs.getOrInsertComputed(table, () => buildCatalog(table));
 }
 
 function buildCatalog({ rows }: CommandTable): Catalog {

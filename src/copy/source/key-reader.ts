@@ -115,6 +115,10 @@ export class KeyReader {
     this.#routes.close();
   }
 
+  [Symbol.dispose](): void {
+    this.close();
+  }
+
   /** Leaves the items open that need another attempt. */
   async #readGroup(database: number, group: readonly Item[], sink: KeySink): Promise<void> {
     const { target, isAsking } = group[0]!;

@@ -82,4 +82,8 @@ export class SourceMaster {
     this.#isClosed = true;
     this.#link?.close();
   }
+
+  [Symbol.dispose](): void {
+    this.close();
+  }
 }

@@ -53,10 +53,7 @@ export class Candidates {
   }
 
   #pairOf(database: number, key: string): Pair {
-    let pairs = this.#databases.get(database);
-    if (pairs === undefined) this.#databases.set(database, (pairs = new Map()));
-    let pair = pairs.get(key);
-    if (pair === undefined) pairs.set(key, (pair = { A: undefined, B: undefined }));
-    return pair;
+    const pairs = this.#databases.getOrInsertComputed(database, () => new Map());
+    return pairs.getOrInsertComputed(key, () => ({ A: undefined, B: undefined }));
   }
 }

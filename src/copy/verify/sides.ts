@@ -52,13 +52,9 @@ export async function openSide(
     totalKeys: selection.includesAllKeys ? undefined : totalKeys(await readKeyStats(deployment)),
     unevenLibraries: () => unevenLibraries(deployment),
     async readKeys(database, keys, sink) {
-      const reader = new KeyReader(deployment, decoder);
-      try {
-        for (let at = 0; at < keys.length; at += KEYS_PER_READ)
-          await reader.read(database, keys.slice(at, at + KEYS_PER_READ), sink);
-      } finally {
-        reader.close();
-      }
+      using reader = new KeyReader(deployment, decoder);
+      for (let at = 0; at < keys.length; at += KEYS_PER_READ)
+        await reader.read(database, keys.slice(at, at + KEYS_PER_READ), sink);
     },
   };
 }

@@ -45,8 +45,7 @@ export class SlotValueReader {
       const masters = (await this.monitor.nodes()).filter(({ slots }) => slots.length > 0);
       const loadMetric = masters.some(isOtherServer) ? "cpu-usec" : "command-count";
       const metric = by === "keys" ? "key-count" : loadMetric;
-      const reader = this.#readers.get(metric) ?? new MetricReader(metric);
-      this.#readers.set(metric, reader);
+      const reader = this.#readers.getOrInsertComputed(metric, () => new MetricReader(metric));
       const values = Array<number | null>(SLOT_COUNT).fill(null);
       const failures = new Map<string, number>();
       const readMaster = async (master: ConnectableNode): Promise<void> => {

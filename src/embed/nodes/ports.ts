@@ -44,8 +44,10 @@ export class PortClaim {
     this.#cancelExpiry();
     if (this.isInMemory) return true;
     if (this.port >= LOWEST_PORT + PORT_COUNT + BUS_OFFSET) return true; // never chosen at random
-    const marker = markers.get(this.#markedPort) ?? { claims: new Set(), opened: markPort(this.#markedPort) };
-    markers.set(this.#markedPort, marker);
+    const marker = markers.getOrInsertComputed(this.#markedPort, () => ({
+      claims: new Set(),
+      opened: markPort(this.#markedPort),
+    }));
     const isFirst = marker.claims.add(this).size === 1;
     return (await marker.opened) !== "taken" && isFirst;
   }

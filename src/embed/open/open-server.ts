@@ -41,8 +41,7 @@ export async function open(options: OpenOptions): Promise<OpenedServer> {
   const settings = { ...given, dir: provideDirectory(absolute(given.dir)) };
   checkLocation(settings.dir);
   if (!directories.has(settings.dir)) prepareDirectory(settings.dir);
-  const directory = directories.get(settings.dir) ?? new OpenedDirectory(settings);
-  directories.set(settings.dir, directory);
+  const directory = directories.getOrInsertComputed(settings.dir, () => new OpenedDirectory(settings));
   return await keepAliveUntil(directory.addHandle(settings));
 }
 

@@ -113,8 +113,9 @@ export class Tokens {
 
   #generate(known: Map<string, Login>, profile: LoginProfile, isReadOnly: boolean): string {
     const key = keyOf(profile, isReadOnly);
-    const login = known.get(key) ?? this.#register(randomHex(TOKEN_BYTES), profile, isReadOnly);
-    known.set(key, login);
+    const login = known.getOrInsertComputed(key, () =>
+      this.#register(randomHex(TOKEN_BYTES), profile, isReadOnly),
+    );
     return login.token;
   }
 

@@ -54,13 +54,9 @@ export class ClosedFile implements TrackedFile {
   }
 
   #readTail(): Uint8Array {
-    const file = new InputFile(this.path);
-    try {
-      const length = Math.min(file.sizeBytes, TAIL_BYTES);
-      return file.readAt(file.sizeBytes - length, length);
-    } finally {
-      file.close();
-    }
+    using file = new InputFile(this.path);
+    const length = Math.min(file.sizeBytes, TAIL_BYTES);
+    return file.readAt(file.sizeBytes - length, length);
   }
 }
 

@@ -312,8 +312,10 @@ export class ClusterShards implements ShardSet, Redirects {
   /** Returns the node at an address that a script may have supplied, and checks whether the cluster redirects there. */
   #unconfirmedNode(address: Address, origin: RedirectOrigin): ProxyShard {
     const name = addressText(address);
-    const node = this.#unconfirmed.get(name) ?? new UnconfirmedNode(this.#create(name, address));
-    this.#unconfirmed.set(name, node);
+    const node = this.#unconfirmed.getOrInsertComputed(
+      name,
+      () => new UnconfirmedNode(this.#create(name, address)),
+    );
     node.checkCount++;
     void errorWithoutScript(origin).then((error) => {
       this.followRedirect(error); // confirms its target

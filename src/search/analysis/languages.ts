@@ -26,7 +26,5 @@ export const STEMMER_MODULES = LANGUAGES.filter((language) => language !== "engl
 const stemmers = new Map<Language, Stemmer>([["english", stem]]);
 
 export function stemmerOf(language: Language): Stemmer {
-  let stemmer = stemmers.get(language);
-  if (stemmer === undefined) stemmers.set(language, (stemmer = loadStemmer(moduleOf(language))));
-  return stemmer;
+  return stemmers.getOrInsertComputed(language, () => loadStemmer(moduleOf(language)));
 }

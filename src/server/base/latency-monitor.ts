@@ -19,8 +19,7 @@ export class LatencyMonitor implements LatencyEvents {
     const ms = Math.floor(durationMs);
     if (this.thresholdMs === 0 || ms < this.thresholdMs) return;
     const atSeconds = Math.floor(keyTimeMs() / 1000);
-    const series = this.#series.get(event) ?? { event, samples: [], worstMs: 0 };
-    this.#series.set(event, series);
+    const series = this.#series.getOrInsertComputed(event, () => ({ event, samples: [], worstMs: 0 }));
     series.worstMs = Math.max(series.worstMs, ms);
     const last = series.samples.at(-1);
     if (last?.atSeconds === atSeconds) last.ms = Math.max(last.ms, ms);

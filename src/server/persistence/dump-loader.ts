@@ -180,20 +180,16 @@ export function readRdbHeader(path: string): RdbHeader {
   };
   const aux = (name: string, value: string): void => void fields.set(name, value);
   try {
-    const file = new InputFile(path);
-    try {
-      const codec = {
-        longestString: HEAD_BYTES,
-        crc64: () => 0n,
-        decompress: () => undefined,
-        typeOfByte: stop,
-        canLoadModule: stop,
-      };
-      const head = file.read(HEAD_BYTES) ?? new Uint8Array(0);
-      new RdbReader({ aux, string: stop, collection: stop }, codec, false).feed(head);
-    } finally {
-      file.close();
-    }
+    using file = new InputFile(path);
+    const codec = {
+      longestString: HEAD_BYTES,
+      crc64: () => 0n,
+      decompress: () => undefined,
+      typeOfByte: stop,
+      canLoadModule: stop,
+    };
+    const head = file.read(HEAD_BYTES) ?? new Uint8Array(0);
+    new RdbReader({ aux, string: stop, collection: stop }, codec, false).feed(head);
   } catch (error) {
     if (!(error instanceof DiskError || error instanceof RdbError)) throw error;
   }

@@ -36,8 +36,7 @@ export function followWithPsync(options: PsyncFollowOptions): Replicator {
     for (const shard of shards) shard.close();
   };
   let firstError: { readonly error: unknown } | undefined;
-  let reportFailure: (error: unknown) => void;
-  const failure = new Promise<never>((_, reject) => (reportFailure = reject));
+  const { promise: failure, reject: reportFailure } = Promise.withResolvers<never>();
   /** Stops all shards. Their further errors are only consequences of the first. */
   const fail = (error: unknown): never => {
     if (!isClosed) reportFailure(error);

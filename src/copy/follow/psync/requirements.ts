@@ -21,13 +21,9 @@ const PROBES: readonly (readonly [name: string, ...args: Part[]])[] = [
 export async function requireFollowable(source: Deployment): Promise<void> {
   await Promise.all(
     shardsWithSlots(source).map(async (shard) => {
-      const master = new SourceMaster(shard);
-      try {
-        await requirePermissions(master);
-        await requireMasterRole(master);
-      } finally {
-        master.close();
-      }
+      using master = new SourceMaster(shard);
+      await requirePermissions(master);
+      await requireMasterRole(master);
     }),
   );
 }

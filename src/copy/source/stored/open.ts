@@ -85,23 +85,18 @@ class StoredRdb implements StoredSource {
     private readonly path: string,
     private readonly decoder: ValueDecoder,
   ) {
-    const file = new InputFile(path);
-    try {
-      this.sizeBytes = file.sizeBytes;
-      const head = readHead(file, path);
-      if (AOF_START.test(byteText(head)) || (head.length === 0 && path.endsWith(".aof")))
-        throw new OperatorError(`${path} is a part of an AOF, not an RDB file. ${AOF_ADVICE}`);
-      if (head.length <= RDB_HEADER_BYTES) throw new RdbError("truncated, or not an RDB file");
-      const version = parseHeader(head, true);
-      const checksum = file.readAt(file.sizeBytes - CHECKSUM_BYTES, CHECKSUM_BYTES);
-      this.#stamp = stampOf(file);
-      const hasChecksum =
-        isGzip(file) || (version >= CHECKSUM_VERSION && checksum.some((byte) => byte !== 0));
-      const warning = hasChecksum ? "" : ", no checksum: altered values cannot be detected";
-      this.description = `${path} (RDB version ${version}, ${sizeText(file.sizeBytes)}${warning})`;
-    } finally {
-      file.close();
-    }
+    using file = new InputFile(path);
+    this.sizeBytes = file.sizeBytes;
+    const head = readHead(file, path);
+    if (AOF_START.test(byteText(head)) || (head.length === 0 && path.endsWith(".aof")))
+      throw new OperatorError(`${path} is a part of an AOF, not an RDB file. ${AOF_ADVICE}`);
+    if (head.length <= RDB_HEADER_BYTES) throw new RdbError("truncated, or not an RDB file");
+    const version = parseHeader(head, true);
+    const checksum = file.readAt(file.sizeBytes - CHECKSUM_BYTES, CHECKSUM_BYTES);
+    this.#stamp = stampOf(file);
+    const hasChecksum = isGzip(file) || (version >= CHECKSUM_VERSION && checksum.some((byte) => byte !== 0));
+    const warning = hasChecksum ? "" : ", no checksum: altered values cannot be detected";
+    this.description = `${path} (RDB version ${version}, ${sizeText(file.sizeBytes)}${warning})`;
   }
 
   pointOf(): string {
@@ -122,12 +117,8 @@ class StoredRdb implements StoredSource {
   }
 
   #readStamp(): string {
-    const file = new InputFile(this.path);
-    try {
-      return stampOf(file);
-    } finally {
-      file.close();
-    }
+    using file = new InputFile(this.path);
+    return stampOf(file);
   }
 
   #changed(): OperatorError {

@@ -60,9 +60,9 @@ export class TargetMasters {
   /** Returns the link for the address of a redirect. Rejects if the node is a promoted replica. */
   linkTo(host: string, port: number): Promise<TargetLink> {
     const address = `${host}:${port}`;
-    const link = this.#byAddress.get(address) ?? this.#adopt({ ...this.deployment.entry, host, port });
-    this.#byAddress.set(address, link);
-    return link;
+    return this.#byAddress.getOrInsertComputed(address, () =>
+      this.#adopt({ ...this.deployment.entry, host, port }),
+    );
   }
 
   /** Rejects if a failover has happened since `recordRoles`. Adds the masters that have joined. */

@@ -41,8 +41,10 @@ export class MasterInfos {
 
   /** Never rejects. */
   static read(set: ShardSet): Promise<MasterInfos> {
-    const shared = queries.get(set) ?? new SharedQuery(() => MasterInfos.#queryMasters(set));
-    queries.set(set, shared);
+    const shared = queries.getOrInsertComputed(
+      set,
+      () => new SharedQuery(() => MasterInfos.#queryMasters(set)),
+    );
     return shared.run();
   }
 

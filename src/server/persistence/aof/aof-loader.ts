@@ -143,12 +143,8 @@ class FileReader extends AofReplay {
   }
 
   #readFrom(offset: number): Uint8Array {
-    const file = new InputFile(this.path);
-    try {
-      return file.readAt(offset, this.dataBytes - offset);
-    } finally {
-      file.close();
-    }
+    using file = new InputFile(this.path);
+    return file.readAt(offset, this.dataBytes - offset);
   }
 
   #attempt(run: () => void): void {

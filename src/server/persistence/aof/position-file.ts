@@ -85,12 +85,8 @@ export class PositionFile {
 
   /** Throws DiskError. */
   #read(): Uint8Array {
-    const file = new InputFile(this.#path);
-    try {
-      return file.read(Math.min(file.sizeBytes, 2 * MAX_SAVED_BACKLOG_BYTES)) ?? new Uint8Array(0);
-    } finally {
-      file.close();
-    }
+    using file = new InputFile(this.#path);
+    return file.read(Math.min(file.sizeBytes, 2 * MAX_SAVED_BACKLOG_BYTES)) ?? new Uint8Array(0);
   }
 
   /** Throws DiskError. */

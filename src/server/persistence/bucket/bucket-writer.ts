@@ -271,10 +271,6 @@ export class BucketWriter {
 
 /** Throws DiskError. */
 function readFrom(path: string, from: number): Uint8Array {
-  const file = new InputFile(path);
-  try {
-    return file.readAt(from, file.sizeBytes - from);
-  } finally {
-    file.close();
-  }
+  using file = new InputFile(path);
+  return file.readAt(from, file.sizeBytes - from);
 }

@@ -182,7 +182,11 @@ export const handshakeScenarios: Scenarios = {
     f.context.reconfigure(settings);
     await f.listen();
     await exchange(...(await f.pair()));
-    const request = { subject: "/CN=small", extensions: "basicConstraints=CA:FALSE", options: "-newkey rsa:1024" };
+    const request = {
+      subject: "/CN=small",
+      extensions: "basicConstraints=CA:FALSE",
+      options: "-newkey rsa:1024",
+    };
     const { cert, key } = opensslCertificate(f.directory, request, f.ca.pem);
     f.tlsSocket({ cert, key, ciphers: "DEFAULT:@SECLEVEL=0" }).write("PING\r\n");
     await f.expectFailure("bad-certificate");

@@ -47,12 +47,8 @@ function isAof(path: string): boolean {
   if (!isFile(path)) return false;
   if (path.endsWith(MANIFEST_SUFFIX)) return true;
   if (!path.endsWith(".aof") || PART_NAME.test(path) || exists(path + MANIFEST_SUFFIX)) return false;
-  const file = new InputFile(path);
-  try {
-    return SINGLE_FILE_START.test(byteText(file.readAt(0, HEAD_BYTES)));
-  } finally {
-    file.close();
-  }
+  using file = new InputFile(path);
+  return SINGLE_FILE_START.test(byteText(file.readAt(0, HEAD_BYTES)));
 }
 
 /** Returns the `dir` of the server that has written a manifest or a data file. */
