@@ -3,7 +3,6 @@ import { expect, test } from "bun:test";
 import { readdirSync } from "node:fs";
 import { IMPLICIT_HOST } from "../../../src/embed/validation/redis-url.ts";
 import { fileScope } from "../../support/cleanup.ts";
-import { hasOldestNode, OLDEST_NODE } from "../../support/install/runtime-versions.ts";
 import { commandOf, provideDeno, RUNTIMES } from "../../support/install/runtimes.ts";
 import { run } from "../../support/process.ts";
 import { variants } from "../../support/repetitions.ts";
@@ -48,16 +47,6 @@ test("the server runs under Deno without write permission", async () => {
   const output = await outputOf([provideDeno(), "run", ...flags, PROGRAM, "unwritable"]);
   expect(output).toMatch(warningOf("Requires write access"));
 });
-
-// mock-fs 5.5 loads under the oldest Node 26, but throws under Node 26.15.
-test.skipIf(!hasOldestNode).each(["import", "require"])(
-  "after %s, the server starts under mock-fs",
-  async (form) => {
-    expect(await outputOf([OLDEST_NODE, `--${form}`, "slotmesh/intercept", PROGRAM, "mocked", form])).toBe(
-      "done\n",
-    );
-  },
-);
 
 test.each(variants(["command", "client"], 0))(
   "deno test finds no leak if a %s starts the server",

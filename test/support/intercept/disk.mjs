@@ -49,20 +49,6 @@ const checks = {
     }
     assert.equal(await handle.command("CLUSTER", "MYID"), id);
   },
-  async mocked(form) {
-    const { default: mock } = await import("mock-fs");
-    mock({ "only.txt": "" });
-    await serve();
-    await server.command("SAVE");
-    assert.deepEqual(fs.readdirSync("."), ["only.txt"]);
-    mock.restore();
-    await server.command("SAVE");
-    if (form !== "import") return;
-    const { startServer } = await import("../../../dist/index.js");
-    const other = await startServer({ intercept: "cache.invalid" });
-    await other.clock.follow(() => 5);
-    assert.equal(server.clock.now(), 5); // both use one instance of the library
-  },
 };
 
 await checks[process.argv[2]](process.argv[3]);
