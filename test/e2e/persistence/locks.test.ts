@@ -4,8 +4,7 @@ import { writeFileSync } from "node:fs";
 import { lockFile } from "../../../src/io/lock.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { eventually } from "../../support/eventually.ts";
-import { provideRuntime } from "../../support/install/runtime-versions.ts";
-import { RUNTIMES, slotmesh } from "../../support/install/runtimes.ts";
+import { provideDeno, RUNTIMES, slotmesh } from "../../support/install/runtimes.ts";
 import { freePort } from "../../support/ports.ts";
 import { run, spawn } from "../../support/process.ts";
 import { ROOT, start } from "../../support/servers.ts";
@@ -17,7 +16,7 @@ const scope = fileScope();
 function programOf(runtime: "bun" | "deno", code: string, setUp = ""): string[] {
   const path = `${tempDir(scope)}/program.mjs`;
   writeFileSync(path, `${setUp}\nconst { lockFile } = await import("${ROOT}src/io/lock.ts");\n${code}`);
-  return runtime === "bun" ? [process.execPath, path] : [provideRuntime("deno", "newest"), "run", "-A", path];
+  return runtime === "bun" ? [process.execPath, path] : [provideDeno(), "run", "-A", path];
 }
 
 test.each([...RUNTIMES])("a server under %s excludes every runtime until it is killed", async (runtime) => {
@@ -65,11 +64,7 @@ describe.each(["bun", "deno"] as const)("under %s", (runtime) => {
 });
 
 describe.each<[string, () => string[], string]>([
-  [
-    "Deno without the permission",
-    () => [provideRuntime("deno", "newest"), "run", "-A", "--deny-ffi"],
-    "pass --allow-ffi",
-  ],
+  ["Deno without the permission", () => [provideDeno(), "run", "-A", "--deny-ffi"], "pass --allow-ffi"],
   ["Node without FFI", () => ["node", "--no-experimental-ffi"], "without --no-experimental-ffi"],
 ])("%s", (_, runtime, remedy) => {
   test.each(["yes", "no"])("refuses a directory with cluster-enabled %s", async (mode) => {
