@@ -1,4 +1,12 @@
 // The layers of the source tree. `bun run check` enforces them with dependency-cruiser. Type imports count.
+import { Visitor } from "@swc/core/Visitor.js";
+
+// swc parses `using`, but its visitor throws on that statement. An initializer can contain an import, so it is visited.
+const { visitStatement } = Visitor.prototype;
+Visitor.prototype.visitStatement = function (statement) {
+  if (statement.type !== "UsingDeclaration") return visitStatement.call(this, statement);
+  return { ...statement, decls: this.visitVariableDeclarators(statement.decls) };
+};
 
 /** The folders of each directory, lowest first. A folder may import only the folders listed before it. */
 const LAYERS = {
