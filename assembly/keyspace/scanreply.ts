@@ -1,5 +1,5 @@
 // Filters the keys of a scan for SCAN and KEYS, and writes the matches as an array. A `pattern` of 0 matches all keys.
-import { REFUSED_OUT_OF_MEMORY, SLOT_COUNT, STATE_HITS, STATE_RESULT_NUMBER, TYPE_NONE } from "../abi";
+import { REFUSED_OUT_OF_MEMORY, SLOT_COUNT, STATE_RESULT_NUMBER, TYPE_NONE } from "../abi";
 import { matchesGlob } from "../base/glob";
 import { closeWithArray, NOT_OPEN, openReply } from "../wire/deferred";
 import { MAX_LINE_BYTES, Reply, replyBulk } from "../wire/reply";
@@ -55,11 +55,7 @@ function appendMatches(pattern: usize, length: u32, type: i32): i32 {
   let count = 0;
   for (let i: u32 = 0; i < List.count(); i++) {
     if (List.type(i) == TYPE_NONE || !matches(i, pattern, length)) continue;
-    if (type >= 0) {
-      // Redis looks up each key for the TYPE filter, which counts as a keyspace hit.
-      store<f64>(STATE_HITS, load<f64>(STATE_HITS) + 1);
-      if (List.type(i) != type) continue;
-    }
+    if (type >= 0 && List.type(i) != type) continue;
     if (!Reply.reserve(List.keyLength(i) + MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
     replyBulk(List.key(i), List.keyLength(i));
     count++;

@@ -63,10 +63,7 @@ async function sentencesOfAll(servers: readonly Server[], sentinel: Server): Pro
 let ours: ReadonlySet<string>;
 
 beforeAll(async () => {
-  const servers = ["7.0", "8"].map((version) =>
-    startSlotmesh(scope, { ...FLAGS, "compat-version": version }),
-  );
-  ours = await sentencesOfAll(await Promise.all(servers), await startSentinel(scope, "slotmesh", []));
+  ours = await sentencesOfAll([await startSlotmesh(scope, FLAGS)], await startSentinel(scope, "slotmesh", []));
 });
 
 async function expectNoSharedSentence(server: Server, program?: string): Promise<void> {

@@ -195,5 +195,5 @@ test("a slotmesh sentinel and a Redis sentinel fail over TLS-only instances as n
   expect(await (await replica.connect()).ask("SET", "key", "new", "GET")).toBe("value");
   await sentinels[0].stop();
   const saved = await Bun.file(join(sentinels[0].dir, "server.conf")).text();
-  expect(saved).toMatch(/^user admin on #\w{64} ~\* &\* \+@all\nuser default off /m);
+  expect(saved).toMatch(/^user admin on sanitize-payload #\w{64} ~\* &\* \+@all\nuser default off /m);
 });

@@ -221,7 +221,9 @@ test("the delivery count of XNACK FATAL does not overflow", () => {
 test("CLAIM finds a pending entry that was deleted and added again", () => {
   const engine = withPending();
   const claim = "XREADGROUP GROUP g a CLAIM 0 STREAMS s >";
-  for (const line of ["XDEL s 1 2 3", claim, "XSETID s 1", "XADD s 2 f w"]) must(engine, line);
+  for (const line of ["XDEL s 1 2 3", claim]) must(engine, line);
+  engine.memory.withExpired(abi.EXPIRED_ALIVE, () => must(engine, "XSETID s 1")); // from a master of Redis 7.0
+  must(engine, "XADD s 2 f w");
   expect(ask(engine, claim)).toEqual([["s", [["2-0", ["f", "w"], 0, 1]]]]);
 });
 

@@ -181,10 +181,12 @@ test("a file has the oldest version that holds the data", async () => {
     return file.toString("latin1", 0, 9);
   };
   expect(await headerAfter("CONFIG SET rdb-dialect valkey")).toBe("VALKEY080");
+  expect(await headerAfter("CONFIG SET rdb-dialect redis7")).toBe("REDIS0012");
   expect(await headerAfter("CONFIG SET rdb-dialect redis")).toBe("REDIS0012");
   expect(await headerAfter("DEL expiring")).toBe("REDIS0012");
-  expect(await headerAfter("HPERSIST expiring-table FIELDS 2 a b")).toBe("REDIS0010");
+  expect(await headerAfter("HPERSIST expiring-table FIELDS 2 a b")).toBe("REDIS0011");
   expect(await headerAfter("XNACK stream g FAIL IDS 1 1-1")).toBe("REDIS0014");
-  expect(await headerAfter("XACK stream g 1-1")).toBe("REDIS0010");
-  expect(await headerAfter("CONFIG SET rdb-dialect valkey")).toBe("REDIS0010");
+  expect(await headerAfter("XACK stream g 1-1")).toBe("REDIS0011");
+  expect(await headerAfter("CONFIG SET rdb-dialect valkey")).toBe("REDIS0011");
+  expect(await headerAfter("CONFIG SET rdb-dialect redis7")).toBe("REDIS0010");
 });

@@ -97,8 +97,8 @@ test("a function runs with the permissions of its caller", () => {
   const body = "redis.register_function('f', function(_, args) return redis.call(unpack(args)) end)";
   admin.must("FUNCTION", "LOAD", `#!lua name=lib\n${body}`);
   expect(run(user, "FCALL f 0 GET app")).toBe("$-1\r\n");
-  expect(run(user, "FCALL f 0 GET secret")).toContain("can't access at least one of the keys");
-  expect(run(user, "FCALL f 0 DEL app")).toContain("can't run this command");
+  expect(run(user, "FCALL f 0 GET secret")).toContain("No permissions to access a key");
+  expect(run(user, "FCALL f 0 DEL app")).toContain("has no permissions to run the 'del' command");
 });
 
 test("rules use the original name of a renamed command", () => {
@@ -226,7 +226,7 @@ describe("the ACL file", () => {
     expect(run(new Peer(node), "PING")).toStartWith("-NOAUTH");
   });
 
-  test("restores what ACL SAVE wrote, and loading disconnects the clients of named users", () => {
+  test("restores what ACL SAVE wrote, and the clients of remaining users stay", () => {
     const { node, admin } = withFile(TEXT);
     const user = new Peer(node);
     run(user, "AUTH u pw");
@@ -234,7 +234,7 @@ describe("the ACL file", () => {
     const before = run(admin, "ACL LIST");
     expect(admin.chunk("ACL SAVE\r\nACL SETUSER unsaved\r\nACL LOAD\r\n")).toBe(OK.repeat(3));
     expect(run(admin, "ACL LIST")).toBe(before);
-    expect(user.isClosed).toBe(true);
+    expect(user.isClosed).toBe(false);
   });
 
   test("changes nothing if it is invalid or missing", () => {

@@ -1,5 +1,6 @@
 // Tests the fast path, which runs pipelined requests together, against the request processor, which takes them one by one.
 import { expect, spyOn, test } from "bun:test";
+import { EXPIRED_ALIVE } from "../../../../assembly/abi.ts";
 import { unconnected } from "../../../../src/io/sockets.ts";
 import { replaceTime } from "../../../../src/io/time/real-time.ts";
 import type { Node } from "../../../../src/server/node.ts";
@@ -62,7 +63,10 @@ function compare(
   const [pipelined, single] = [[requests], requests.map((request) => [request])].map((chunks, i) => {
     const node = bareNode(scope, directives);
     const peer = new Peer(node);
-    for (const request of setUp) peer.must(...request);
+    // SET would otherwise delete a key with a past expiry at once.
+    node.memory.withExpired(EXPIRED_ALIVE, () => {
+ for (const request of setUp) peer.must(...request);
+});
     const send = (): string => chunks.map((chunk) => peer.chunk(encodeAll(chunk))).join("");
     return countingRuns(() => outcomeOf(node, peer, send), i === 0);
   });

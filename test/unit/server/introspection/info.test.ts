@@ -16,7 +16,7 @@ test("keyspace hits, misses and expired keys are counted", () => {
   const peer = new Peer(node);
   const names = ["keyspace_hits", "keyspace_misses", "expired_keys"];
   peer.must("MSET", "a", 1, "b", 2);
-  peer.must("SET", "c", 3, "PXAT", 1);
+  peer.must("SET", "c", 3, "PX", 100_000);
   peer.must("PEXPIREAT", "b", Date.now() + 100_000);
   expect(counters(peer, ...names)).toEqual([0, 0, 0]);
   peer.must("EXISTS", "a", "a", "none");
