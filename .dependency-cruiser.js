@@ -49,7 +49,7 @@ export default {
     forbid(
       "only-constants-from-assembly",
       { path: "^src/" },
-      { path: "^assembly/", pathNot: "^assembly/(abi|rdb/format)\\.ts$" },
+      { path: "^assembly/", pathNot: "^assembly/(abi|status|rdb/format)\\.ts$" },
     ),
     forbid(
       "sample-kind-only-in-debug",

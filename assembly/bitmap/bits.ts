@@ -1,13 +1,7 @@
 // GETBIT and SETBIT. Bit 0 is the most significant bit of the first byte. Bits past the end of the string
 // read as 0.
-import {
-  EVENT_SETBIT,
-  REFUSED_BIT_OFFSET,
-  REFUSED_BIT_VALUE,
-  REFUSED_OUT_OF_MEMORY,
-  REFUSED_WRONG_TYPE,
-  STATE_STRING_MAX,
-} from "../abi";
+import { EVENT_SETBIT, STATE_STRING_MAX } from "../abi";
+import { REFUSED_BIT_OFFSET, REFUSED_BIT_VALUE, REFUSED_OUT_OF_MEMORY, REFUSED_WRONG_TYPE } from "../status";
 import { Args } from "../wire/args";
 import { DIGITS, createZeros, extendString } from "../keyspace/stringvalue";
 import { Entry, isString, stringBytes, stringLength } from "../table/entry";

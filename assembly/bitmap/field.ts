@@ -3,8 +3,8 @@
 //
 // A request can contain many operations and is parsed twice. The first pass validates all operations and
 // finds the last bit written. The second pass executes them.
+import { EVENT_SETBIT } from "../abi";
 import {
-  EVENT_SETBIT,
   REFUSED_BIT_OFFSET,
   REFUSED_FIELD_OVERFLOW,
   REFUSED_FIELD_TYPE,
@@ -13,7 +13,7 @@ import {
   REFUSED_OUT_OF_MEMORY,
   REFUSED_SYNTAX,
   REFUSED_WRONG_TYPE,
-} from "../abi";
+} from "../status";
 import { Args, isWord } from "../wire/args";
 import { DIGITS } from "../keyspace/stringvalue";
 import { Entry, isString, stringBytes, stringLength } from "../table/entry";

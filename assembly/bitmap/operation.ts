@@ -1,16 +1,12 @@
 // BITOP: looks up the source strings and stores their combination (combine.ts) in the destination.
+import { ENCODING_INT, ENCODING_RAW, EVENT_DEL, EVENT_SET, TYPE_STRING } from "../abi";
 import {
-  ENCODING_INT,
-  ENCODING_RAW,
-  EVENT_DEL,
-  EVENT_SET,
   LEFT_TO_HANDLER,
   REFUSED_BITOP_NOT,
   REFUSED_OUT_OF_MEMORY,
   REFUSED_SYNTAX,
   REFUSED_WRONG_TYPE,
-  TYPE_STRING,
-} from "../abi";
+} from "../status";
 import { Args, isWord } from "../wire/args";
 import { slotOf } from "../base/crc16";
 import { Entry, createEntry, isString, stringBytes, stringLength } from "../table/entry";

@@ -6,7 +6,7 @@ import {
   REFUSED_OUT_OF_MEMORY,
   REFUSED_SYNTAX,
   REFUSED_WRONG_TYPE,
-} from "../abi";
+} from "../status";
 import { Args, isWord } from "../wire/args";
 import { DIGITS } from "../keyspace/stringvalue";
 import { isString, stringBytes, stringLength } from "../table/entry";

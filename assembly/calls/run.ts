@@ -13,7 +13,6 @@ import {
   LEFT_TO_HOST,
   MAX_DIRECT_ARGUMENTS,
   NO_SLOT,
-  RECORDED,
   STATE_CALL_COUNT,
   STATE_CALL_GATES,
   STATE_CALL_ID,
@@ -37,6 +36,7 @@ import {
   TRIMS_NEVER,
   WRITE_NONE,
 } from "../abi";
+import { RECORDED } from "../status";
 import { Bytes } from "../base/bytes";
 import { slotOf } from "../base/crc16";
 import { matchesGlob } from "../base/glob";

@@ -1,14 +1,13 @@
 // GEOADD, GEODIST, GEOHASH and GEOPOS. A geospatial index is a sorted set whose scores are geohashes
 // (cells.ts).
+import { STATE_ARGC, STATE_ARGV } from "../abi";
 import {
   REFUSED_GEO_UNIT,
   REFUSED_OUT_OF_MEMORY,
   REFUSED_SYNTAX,
   REFUSED_WRONG_TYPE,
   RECORDED,
-  STATE_ARGC,
-  STATE_ARGV,
-} from "../abi";
+} from "../status";
 import { Args, isWord } from "../wire/args";
 import { alloc, free } from "../heap/heap";
 import { lookupRead } from "../keyspace/expiry";

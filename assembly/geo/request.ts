@@ -13,7 +13,7 @@ import {
   REFUSED_GEO_WIDTH,
   REFUSED_NOT_FLOAT,
   REFUSED_OUT_OF_MEMORY,
-} from "../abi";
+} from "../status";
 import { Args, isWord } from "../wire/args";
 import { parseDouble, parsedDouble } from "../base/double";
 import { parse, parsedInteger } from "../base/integers";

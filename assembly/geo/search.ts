@@ -6,9 +6,8 @@
 //
 // The imported `seekCell`, `readCell` and `nextCell` are unrelated to grid cells: they iterate over the
 // members of the sorted set.
+import { EVENT_GEORADIUSSTORE, EVENT_GEOSEARCHSTORE } from "../abi";
 import {
-  EVENT_GEORADIUSSTORE,
-  EVENT_GEOSEARCHSTORE,
   REFUSED_GEO_ANY,
   REFUSED_GEO_CENTRE,
   REFUSED_GEO_COUNT,
@@ -20,7 +19,7 @@ import {
   REFUSED_OUT_OF_MEMORY,
   REFUSED_SYNTAX,
   REFUSED_WRONG_TYPE,
-} from "../abi";
+} from "../status";
 import { Notation } from "../base/double";
 import { Args, isWord } from "../wire/args";
 import { slotOf } from "../base/crc16";

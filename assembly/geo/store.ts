@@ -1,5 +1,5 @@
 // Stores the matches of a geospatial search in a sorted set.
-import { RECORDED, REFUSED_OUT_OF_MEMORY } from "../abi";
+import { RECORDED, REFUSED_OUT_OF_MEMORY } from "../status";
 import { Notation } from "../base/double";
 import { storeAndPropagate } from "../zset/propagate";
 import { Result, addResult } from "../zset/result";

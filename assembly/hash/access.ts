@@ -1,6 +1,7 @@
 // WebAssembly exports that let command handlers written in TypeScript read and write single hash fields in
 // the selected database. Byte strings are passed as (address, length) pairs, as in keyspace/access.ts.
-import { REFUSED_OUT_OF_MEMORY, REFUSED_WRONG_TYPE, STATE_RESULT_LENGTH, STATE_RESULT_PTR } from "../abi";
+import { STATE_RESULT_LENGTH, STATE_RESULT_PTR } from "../abi";
+import { REFUSED_OUT_OF_MEMORY, REFUSED_WRONG_TYPE } from "../status";
 import { slotOf } from "../base/crc16";
 import { lookup, lookupWrite } from "../keyspace/expiry";
 import { putField } from "./create";

@@ -1,7 +1,6 @@
 // HINCRBY and HINCRBYFLOAT: increment the number stored in a hash field.
+import { EVENT_HINCRBY, EVENT_HINCRBYFLOAT } from "../abi";
 import {
-  EVENT_HINCRBY,
-  EVENT_HINCRBYFLOAT,
   LEFT_TO_HANDLER,
   RECORDED,
   REFUSED_FIELD_NOT_INTEGER,
@@ -9,7 +8,7 @@ import {
   REFUSED_OUT_OF_MEMORY,
   REFUSED_OVERFLOW,
   REFUSED_WRONG_TYPE,
-} from "../abi";
+} from "../status";
 import { Args } from "../wire/args";
 import { lookupPeek, lookupWrite } from "../keyspace/expiry";
 import { putField } from "./create";

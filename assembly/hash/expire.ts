@@ -1,13 +1,7 @@
 // HEXPIRE and its variants, HPERSIST, HGETEX and HGETDEL: the commands that change the expiry of existing
 // fields or delete them, and reply once per field.
-import {
-  EVENT_HDEL,
-  EVENT_HEXPIRE,
-  EVENT_HPERSIST,
-  RECORDED,
-  REFUSED_OUT_OF_MEMORY,
-  REFUSED_WRONG_TYPE,
-} from "../abi";
+import { EVENT_HDEL, EVENT_HEXPIRE, EVENT_HPERSIST } from "../abi";
+import { RECORDED, REFUSED_OUT_OF_MEMORY, REFUSED_WRONG_TYPE } from "../status";
 import { KEEP_TIME, NEVER, currentMs, liveFromMs } from "../base/fieldtime";
 import { Events } from "../keyspace/events";
 import { lookupWrite } from "../keyspace/expiry";

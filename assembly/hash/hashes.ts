@@ -1,5 +1,6 @@
 // HSET, HMSET, HSETNX and HDEL: the commands that set and delete hash fields.
-import { EVENT_HDEL, EVENT_HSET, REFUSED_ARITY, REFUSED_OUT_OF_MEMORY, REFUSED_WRONG_TYPE } from "../abi";
+import { EVENT_HDEL, EVENT_HSET } from "../abi";
+import { REFUSED_ARITY, REFUSED_OUT_OF_MEMORY, REFUSED_WRONG_TYPE } from "../status";
 import { Args } from "../wire/args";
 import { lookupWrite } from "../keyspace/expiry";
 import { putField, createForPairs, convertForPairs } from "./create";

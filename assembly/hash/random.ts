@@ -1,5 +1,6 @@
 // HRANDFIELD: returns random fields of a hash. A positive count gives distinct fields; a negative count
 // allows repeats.
+import { STATE_PROTOCOL } from "../abi";
 import {
   REFUSED_COUNT_RANGE,
   REFUSED_NOT_INTEGER,
@@ -7,8 +8,7 @@ import {
   REFUSED_PAIR_COUNT_RANGE,
   REFUSED_SYNTAX,
   REFUSED_WRONG_TYPE,
-  STATE_PROTOCOL,
-} from "../abi";
+} from "../status";
 import { Args, isWord } from "../wire/args";
 import { randomBelow } from "../base/random";
 import { Entry } from "../table/entry";

@@ -1,5 +1,5 @@
 // HGET, HMGET, HEXISTS, HSTRLEN and HLEN: the commands that read individual hash fields or count them.
-import { REFUSED_OUT_OF_MEMORY, REFUSED_WRONG_TYPE } from "../abi";
+import { REFUSED_OUT_OF_MEMORY, REFUSED_WRONG_TYPE } from "../status";
 import { Args } from "../wire/args";
 import { lookupRead } from "../keyspace/expiry";
 import { countFields, isHash, readValue, lastReadLength, lastReadPtr } from "./value";

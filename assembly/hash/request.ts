@@ -3,6 +3,7 @@
 //
 // Valkey accepts more than Redis, and propagates it: later times, repeated options, and any word in place of
 // FIELDS. A replayed command may therefore have these forms.
+import { STATE_RESULT_PTR } from "../abi";
 import {
   REFUSED_ARITY,
   REFUSED_FIELDS_COUNT,
@@ -24,8 +25,7 @@ import {
   REFUSED_NOT_INTEGER,
   REFUSED_SYNTAX,
   REFUSED_UNKNOWN_ARGUMENT,
-  STATE_RESULT_PTR,
-} from "../abi";
+} from "../status";
 import { KEEP_TIME, NEVER, REDIS_MAX_TIME, currentMs } from "../base/fieldtime";
 import { parse, parsedInteger } from "../base/integers";
 import { isReplayed } from "../base/replay";

@@ -1,12 +1,6 @@
 // HSETEX: sets hash fields together with their expiry, optionally under a condition.
-import {
-  EVENT_HDEL,
-  EVENT_HEXPIRE,
-  EVENT_HSET,
-  RECORDED,
-  REFUSED_OUT_OF_MEMORY,
-  REFUSED_WRONG_TYPE,
-} from "../abi";
+import { EVENT_HDEL, EVENT_HEXPIRE, EVENT_HSET } from "../abi";
+import { RECORDED, REFUSED_OUT_OF_MEMORY, REFUSED_WRONG_TYPE } from "../status";
 import { NEVER } from "../base/fieldtime";
 import { NewAddress } from "../heap/heap";
 import { Events } from "../keyspace/events";

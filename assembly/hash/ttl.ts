@@ -1,5 +1,5 @@
 // HTTL, HPTTL, HEXPIRETIME and HPEXPIRETIME: the commands that read the expiry of hash fields.
-import { REFUSED_OUT_OF_MEMORY, REFUSED_WRONG_TYPE } from "../abi";
+import { REFUSED_OUT_OF_MEMORY, REFUSED_WRONG_TYPE } from "../status";
 import { NEVER, currentMs } from "../base/fieldtime";
 import { lookupRead } from "../keyspace/expiry";
 import { Members } from "../prefetch/members";

@@ -1,5 +1,5 @@
 // HGETALL, HKEYS and HVALS: the commands that read an entire hash.
-import { REFUSED_OUT_OF_MEMORY, REFUSED_WRONG_TYPE } from "../abi";
+import { REFUSED_OUT_OF_MEMORY, REFUSED_WRONG_TYPE } from "../status";
 import { Args } from "../wire/args";
 import { Entry } from "../table/entry";
 import { lookupRead } from "../keyspace/expiry";

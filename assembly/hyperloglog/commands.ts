@@ -1,13 +1,7 @@
 // PFADD, PFCOUNT and PFMERGE. A sparse HyperLogLog is modified in a scratch copy, the draft (sparse.ts), and
 // stored back on success.
-import {
-  ENCODING_RAW,
-  EVENT_MODIFIED,
-  EVENT_PFADD,
-  REFUSED_HLL_CORRUPT,
-  REFUSED_OUT_OF_MEMORY,
-  TYPE_STRING,
-} from "../abi";
+import { ENCODING_RAW, EVENT_MODIFIED, EVENT_PFADD, TYPE_STRING } from "../abi";
+import { REFUSED_HLL_CORRUPT, REFUSED_OUT_OF_MEMORY } from "../status";
 import { Args } from "../wire/args";
 import { slotOf } from "../base/crc16";
 import { isReplayed } from "../base/replay";

@@ -1,13 +1,13 @@
 // PFDEBUG and PFSELFTEST: inspection and self-test of the HyperLogLog implementation.
+import { ENCODING_RAW } from "../abi";
 import {
-  ENCODING_RAW,
   LEFT_TO_HANDLER,
   REFUSED_HLL_CORRUPT,
   REFUSED_HLL_SELFTEST,
   REFUSED_HLL_MISSING,
   REFUSED_HLL_NOT_SPARSE,
   REFUSED_OUT_OF_MEMORY,
-} from "../abi";
+} from "../status";
 import { Args, isWord } from "../wire/args";
 import { randomBelow } from "../base/random";
 import { equal } from "../base/bytes";

@@ -8,7 +8,8 @@
 //
 // The dense encoding uses 6 bits per register, least significant bit first (registers.ts). The sparse
 // encoding stores runs of equal registers (sparse.ts).
-import { ENCODING_INT, REFUSED_NOT_HLL, REFUSED_WRONG_TYPE } from "../abi";
+import { ENCODING_INT } from "../abi";
+import { REFUSED_NOT_HLL, REFUSED_WRONG_TYPE } from "../status";
 import { Entry, isString } from "../table/entry";
 
 export const REGISTER_COUNT: u32 = 16384;

@@ -1,6 +1,6 @@
 // Propagates the string commands that change a HyperLogLog. Their result depends on the value's encoding, and a replica
 // or a restarted node with another hll-sparse-max-bytes may have the same registers in the other encoding.
-import { RECORDED, REFUSED_OUT_OF_MEMORY } from "../abi";
+import { RECORDED, REFUSED_OUT_OF_MEMORY } from "../status";
 import { Entry } from "../table/entry";
 import { Args } from "../wire/args";
 import { RECORD_HEAD, Record } from "../wire/record";

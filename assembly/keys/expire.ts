@@ -1,6 +1,7 @@
 // Shortcuts for the EXPIRE family, with at most one condition and with a time in the future. The handlers take the
 // other requests, and report the errors.
-import { EVENT_EXPIRE, LEFT_TO_HANDLER, RECORDED, REFUSED_OUT_OF_MEMORY } from "../abi";
+import { EVENT_EXPIRE } from "../abi";
+import { LEFT_TO_HANDLER, RECORDED, REFUSED_OUT_OF_MEMORY } from "../status";
 import { changeExpiry } from "../keyspace/access";
 import { Events } from "../keyspace/events";
 import { lookup, lookupWrite, postponesExpiry } from "../keyspace/expiry";

@@ -1,7 +1,6 @@
 // Generic key commands: TYPE, TTL, PTTL, EXPIRETIME, PEXPIRETIME, PERSIST and DBSIZE.
 import {
   EVENT_PERSIST,
-  REFUSED_OUT_OF_MEMORY,
   STATE_NOW_MS,
   TYPE_EXTENDED,
   TYPE_HASH,
@@ -11,6 +10,7 @@ import {
   TYPE_STRING,
   TYPE_ZSET,
 } from "../abi";
+import { REFUSED_OUT_OF_MEMORY } from "../status";
 import { changeExpiry } from "../keyspace/access";
 import { Args } from "../wire/args";
 import { Database } from "../keyspace/database";

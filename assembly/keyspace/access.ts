@@ -9,15 +9,13 @@ import {
   LOOKUP_COUNTED,
   LOOKUP_READ,
   LOOKUP_NO_TOUCH,
-  REFUSED_NOT_COPYABLE,
-  REFUSED_OUT_OF_MEMORY,
-  REFUSED_WRONG_TYPE,
   STATE_DB,
   STATE_RESULT_LENGTH,
   STATE_RESULT_PTR,
   TYPE_EXTENDED,
   TYPE_NONE,
 } from "../abi";
+import { REFUSED_NOT_COPYABLE, REFUSED_OUT_OF_MEMORY, REFUSED_WRONG_TYPE } from "../status";
 import { copyOf, isCopyable } from "./copies";
 import { slotOf } from "../base/crc16";
 import { Entry, createEntry, isString, stringBytes, stringLength } from "../table/entry";

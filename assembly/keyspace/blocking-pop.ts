@@ -1,6 +1,6 @@
 // Shared code for the shortcuts of the blocking pops, such as BLPOP. A shortcut serves a request whose first key has
 // data, and records the non-blocking command. The handlers (src/commands/blocking.ts) take all other requests.
-import { LEFT_TO_HANDLER, RECORDED } from "../abi";
+import { LEFT_TO_HANDLER, RECORDED } from "../status";
 import { Entry } from "../table/entry";
 import { Args } from "../wire/args";
 import { RECORD_HEAD, Record } from "../wire/record";

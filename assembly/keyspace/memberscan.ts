@@ -12,6 +12,7 @@
 //   if (… hash table encoding …) return scanTable(record);
 //   … if (Scan.matches(ptr, length) && !Scan.append(ptr, length)) return Scan.fail(); …
 //   return endScan(0);
+import { TYPE_HASH, TYPE_SET, TYPE_ZSET } from "../abi";
 import {
   REFUSED_CURSOR,
   REFUSED_NOT_INTEGER,
@@ -19,10 +20,7 @@ import {
   REFUSED_OUT_OF_MEMORY,
   REFUSED_SYNTAX,
   REFUSED_WRONG_TYPE,
-  TYPE_HASH,
-  TYPE_SET,
-  TYPE_ZSET,
-} from "../abi";
+} from "../status";
 import { Args, isWord } from "../wire/args";
 import { Bucket } from "../table/bucket";
 import { NOT_OPEN, closeReply, openReply } from "../wire/deferred";

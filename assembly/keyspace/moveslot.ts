@@ -1,7 +1,8 @@
 // Moves all keys of a hash slot between databases in constant time, by moving the header of the slot's hash
 // table. Atomic slot migration uses this to move imported keys from a staging database, which clients cannot
 // see, into the live database. It also moves exported keys out of the live database this way.
-import { ALL_DATABASES, REFUSED_OUT_OF_MEMORY, SLOT_COUNT } from "../abi";
+import { ALL_DATABASES, SLOT_COUNT } from "../abi";
+import { REFUSED_OUT_OF_MEMORY } from "../status";
 import { Database, slotForInsert } from "./database";
 import { retireDatabase, retireSlot } from "./lazyfree";
 import { TableRecord } from "../table/record";

@@ -1,5 +1,5 @@
 // Reserves the buffers of a shortcut whose request is propagated in a rewritten form.
-import { LEFT_TO_HANDLER, REFUSED_OUT_OF_MEMORY } from "../abi";
+import { LEFT_TO_HANDLER, REFUSED_OUT_OF_MEMORY } from "../status";
 import { Args } from "../wire/args";
 import { Record } from "../wire/record";
 import { Reply } from "../wire/reply";

@@ -4,7 +4,8 @@
 //   cursor = group * 16384 + slot    (below 2^53; 0 starts and ends a scan)
 //
 // Slots are scanned in order. `group` is the position within the slot's hash table (see table/scangroups.ts).
-import { REFUSED_OUT_OF_MEMORY, SLOT_COUNT, STATE_RESULT_NUMBER, TYPE_NONE } from "../abi";
+import { SLOT_COUNT, STATE_RESULT_NUMBER, TYPE_NONE } from "../abi";
+import { REFUSED_OUT_OF_MEMORY } from "../status";
 import { isReplayed } from "../base/replay";
 import { Bucket, bucketAt } from "../table/bucket";
 import { Database } from "./database";

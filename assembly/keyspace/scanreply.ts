@@ -1,5 +1,6 @@
 // Filters the keys of a scan for SCAN and KEYS, and writes the matches as an array. A `pattern` of 0 matches all keys.
-import { REFUSED_OUT_OF_MEMORY, SLOT_COUNT, STATE_RESULT_NUMBER, TYPE_NONE } from "../abi";
+import { SLOT_COUNT, STATE_RESULT_NUMBER, TYPE_NONE } from "../abi";
+import { REFUSED_OUT_OF_MEMORY } from "../status";
 import { matchesGlob } from "../base/glob";
 import { closeWithArray, NOT_OPEN, openReply } from "../wire/deferred";
 import { MAX_LINE_BYTES, Reply, replyBulk } from "../wire/reply";

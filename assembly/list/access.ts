@@ -1,14 +1,7 @@
 // Helpers shared by the list commands: key lookup, element replies and keyspace events. "Opening" a list
 // makes it the current list, on which the functions in value.ts operate.
-import {
-  EVENT_DEL,
-  EVENT_LPOP,
-  EVENT_LPUSH,
-  EVENT_RPOP,
-  EVENT_RPUSH,
-  REFUSED_WRONG_TYPE,
-  TYPE_LIST,
-} from "../abi";
+import { EVENT_DEL, EVENT_LPOP, EVENT_LPUSH, EVENT_RPOP, EVENT_RPUSH, TYPE_LIST } from "../abi";
+import { REFUSED_WRONG_TYPE } from "../status";
 import { Args } from "../wire/args";
 import { Events } from "../keyspace/events";
 import { Entry } from "../table/entry";

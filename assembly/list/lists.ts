@@ -1,11 +1,6 @@
 // LPUSH, RPUSH, LPUSHX, RPUSHX, LPOP, RPOP and LLEN, and the shortcuts of BLPOP and BRPOP.
-import {
-  LEFT_TO_HANDLER,
-  REFUSED_ARITY,
-  REFUSED_NOT_POSITIVE,
-  REFUSED_OUT_OF_MEMORY,
-  TYPE_LIST,
-} from "../abi";
+import { TYPE_LIST } from "../abi";
+import { LEFT_TO_HANDLER, REFUSED_ARITY, REFUSED_NOT_POSITIVE, REFUSED_OUT_OF_MEMORY } from "../status";
 import { Args } from "../wire/args";
 import { beginPop, canPopNow, endPop } from "../keyspace/blocking-pop";
 import { lookupWrite } from "../keyspace/expiry";

@@ -1,5 +1,6 @@
 // LMOVE, RPOPLPUSH and LMPOP: the list commands that take more than one key. Also the shortcuts of BLMOVE and
 // BRPOPLPUSH.
+import { TYPE_LIST } from "../abi";
 import {
   LEFT_TO_HANDLER,
   RECORDED,
@@ -7,8 +8,7 @@ import {
   REFUSED_NUMKEYS_NOT_POSITIVE,
   REFUSED_OUT_OF_MEMORY,
   REFUSED_SYNTAX,
-  TYPE_LIST,
-} from "../abi";
+} from "../status";
 import { Args, isWord } from "../wire/args";
 import { equal } from "../base/bytes";
 import { slotOf } from "../base/crc16";

@@ -1,6 +1,6 @@
 // LMOVEM, which moves several elements between lists. The command is propagated as a push and a pop, which every
 // replica knows.
-import { RECORDED, REFUSED_COUNT_NOT_POSITIVE, REFUSED_OUT_OF_MEMORY, REFUSED_SYNTAX } from "../abi";
+import { RECORDED, REFUSED_COUNT_NOT_POSITIVE, REFUSED_OUT_OF_MEMORY, REFUSED_SYNTAX } from "../status";
 import { slotOf } from "../base/crc16";
 import { parse, parsedInteger } from "../base/integers";
 import { Scratch } from "../heap/scratch";

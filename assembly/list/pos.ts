@@ -7,7 +7,7 @@ import {
   REFUSED_NOT_INTEGER,
   REFUSED_OUT_OF_MEMORY,
   REFUSED_SYNTAX,
-} from "../abi";
+} from "../status";
 import { Args, isWord } from "../wire/args";
 import { NOT_OPEN, closeWithArray, openReply } from "../wire/deferred";
 import { parse, parsedInteger } from "../base/integers";

@@ -1,5 +1,5 @@
 // LRANGE and LINDEX: the commands that read a list by index.
-import { REFUSED_NOT_INTEGER, REFUSED_OUT_OF_MEMORY } from "../abi";
+import { REFUSED_NOT_INTEGER, REFUSED_OUT_OF_MEMORY } from "../status";
 import { Args } from "../wire/args";
 import { parse, parsedInteger } from "../base/integers";
 import { ELEMENT_REPLY_ROOM, openToRead, replyElement, replyOne } from "./access";

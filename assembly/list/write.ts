@@ -1,10 +1,7 @@
 // LSET, LINSERT, LREM and LTRIM: the commands that modify the interior of a list. A list is a sequence of
 // listpacks, called chunks (value.ts). Each chunk is a quicklist node, or the only listpack of a short list.
+import { EVENT_LINSERT, EVENT_LREM, EVENT_LSET, EVENT_LTRIM } from "../abi";
 import {
-  EVENT_LINSERT,
-  EVENT_LREM,
-  EVENT_LSET,
-  EVENT_LTRIM,
   RECORDED,
   REFUSED_COUNT_RANGE,
   REFUSED_INDEX,
@@ -12,7 +9,7 @@ import {
   REFUSED_NO_SUCH_KEY,
   REFUSED_OUT_OF_MEMORY,
   REFUSED_SYNTAX,
-} from "../abi";
+} from "../status";
 import { Args, isWord } from "../wire/args";
 import { Events } from "../keyspace/events";
 import { canAllocate } from "../heap/heap";

@@ -1,5 +1,6 @@
 // Finds, stores and propagates the filter or sketch of the current request, whose key is argument 1.
-import { EVENT_MODIFIED, REFUSED_OUT_OF_MEMORY, STATE_DB } from "../abi";
+import { EVENT_MODIFIED, STATE_DB } from "../abi";
+import { REFUSED_OUT_OF_MEMORY } from "../status";
 import { placeIn } from "../keyspace/access";
 import { Events } from "../keyspace/events";
 import { lookupRead, lookupWrite } from "../keyspace/expiry";

@@ -5,7 +5,6 @@ import {
   AHEAD_LOG_RECORD,
   AHEAD_STATUS,
   AHEAD_WRITE_KIND,
-  RECORDED,
   STATE_ARGC,
   STATE_ARGV,
   STATE_EVENT_COUNT,
@@ -21,6 +20,7 @@ import {
   STATE_WRITE_KIND,
   WRITE_NONE,
 } from "../abi";
+import { RECORDED } from "../status";
 import { Bytes } from "../base/bytes";
 import { runChecked } from "../env";
 import { usedBytes } from "../heap/heap";

@@ -2,13 +2,13 @@
 // ZADD or RPUSH. A value of any size can then be applied in short steps: on this node, on its replicas, and
 // when the AOF is loaded.
 import {
-  REFUSED_OUT_OF_MEMORY,
   STATE_RECORD_LENGTH,
   STATE_RECORD_PTR,
   STATE_RESULT_LENGTH,
   STATE_RESULT_NUMBER,
   STATE_RESULT_PTR,
 } from "../abi";
+import { REFUSED_OUT_OF_MEMORY } from "../status";
 import { renderDouble } from "../base/doubletext";
 import { Listpack } from "../formats/listpack";
 import { isListpack } from "../formats/listpackcheck";

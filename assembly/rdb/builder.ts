@@ -8,7 +8,8 @@
 //
 // Builder functions return true on success. On failure they set `buildError`. The value can then still be
 // freed, even if it contains a partial element.
-import { ENCODING_RECORD, REFUSED_OUT_OF_MEMORY } from "../abi";
+import { ENCODING_RECORD } from "../abi";
+import { REFUSED_OUT_OF_MEMORY } from "../status";
 import { Entry, createEntry, entrySize, canHoldValue } from "../table/entry";
 import { free, roundUp, sizeOf } from "../heap/heap";
 import { RDB_PAYLOAD_DAMAGED } from "./format";

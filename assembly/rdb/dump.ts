@@ -11,7 +11,6 @@
 //     | value length u32 | extent u64 | RDB version u16 | RDB type u16 | CRC-64 u64 |
 //     | cursor, 40 bytes | key bytes |
 import {
-  REFUSED_OUT_OF_MEMORY,
   STATE_DB,
   STATE_RESULT_PTR,
   TYPE_EXTENDED,
@@ -21,6 +20,7 @@ import {
   TYPE_STREAM,
   TYPE_ZSET,
 } from "../abi";
+import { REFUSED_OUT_OF_MEMORY } from "../status";
 import { Bytes } from "../base/bytes";
 import { Cell, Chain } from "../table/chain";
 import { crc64 } from "../base/crc64";

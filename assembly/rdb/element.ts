@@ -8,7 +8,6 @@ import {
   ENCODING_INTSET,
   ENCODING_LISTPACK,
   ENCODING_RAW,
-  REFUSED_OUT_OF_MEMORY,
   TYPE_HASH,
   TYPE_LIST,
   TYPE_STREAM,
@@ -19,6 +18,7 @@ import {
   TYPE_EXTENDED,
   TYPE_SET,
 } from "../abi";
+import { REFUSED_OUT_OF_MEMORY } from "../status";
 import { parseDouble, parsedDouble } from "../base/double";
 import { builtEntry, buildError, fillBuilt, failCorrupt } from "./builder";
 import { addNode, addToList } from "./listbuilder";

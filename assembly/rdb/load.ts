@@ -20,8 +20,6 @@ import {
   ENCODING_LISTPACK,
   ENCODING_RAW,
   ENCODING_RECORD,
-  REFUSED_OUT_OF_MEMORY,
-  REFUSED_WITH_TEXT,
   STATE_ACCESS_CLOCK,
   STATE_RESULT_LENGTH,
   STATE_RESULT_NUMBER,
@@ -34,6 +32,7 @@ import {
   TYPE_STRING,
   TYPE_ZSET,
 } from "../abi";
+import { REFUSED_OUT_OF_MEMORY, REFUSED_WITH_TEXT } from "../status";
 import { lzfExpand, lzfRead, lzfWritten } from "../base/lzf";
 import { emptyListpack, LISTPACK_EMPTY } from "../formats/listpack";
 import { alloc, free } from "../heap/heap";

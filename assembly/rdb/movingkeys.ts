@@ -10,13 +10,13 @@ import {
   MOVING_ALL,
   MOVING_LONG,
   MOVING_MORE,
-  REFUSED_OUT_OF_MEMORY,
   STATE_NOW_MS,
   STATE_RECORD_LENGTH,
   STATE_RESULT_LENGTH,
   STATE_RESULT_NUMBER,
   STATE_RESULT_PTR,
 } from "../abi";
+import { REFUSED_OUT_OF_MEMORY } from "../status";
 import { Args } from "../wire/args";
 import { Bytes } from "../base/bytes";
 import { slotOf } from "../base/crc16";

@@ -1,7 +1,8 @@
 // Writes and validates DUMP payloads, which have the same format as in Redis:
 //
 //   | RDB type u8 | value | RDB version u16 | CRC-64 of all preceding bytes u64 |
-import { LOOKUP_NO_TOUCH, REFUSED_OUT_OF_MEMORY, STATE_SKIP_CHECKSUM } from "../abi";
+import { LOOKUP_NO_TOUCH, STATE_SKIP_CHECKSUM } from "../abi";
+import { REFUSED_OUT_OF_MEMORY } from "../status";
 import { lookupByMode } from "../keyspace/access";
 import {
   RDB_PAYLOAD_DAMAGED,

@@ -3,7 +3,8 @@
 // Each `read…` function returns true on success. After a failure, `Input.isOutOfMemory()` and
 // `Input.isDamaged()` report an allocation failure and corrupt input; check them in that order. If neither is
 // set, the input is incomplete, and at least `Input.wanted()` more bytes are needed.
-import { LARGEST_STRING, REFUSED_OUT_OF_MEMORY, STATE_RESULT_LENGTH, STATE_RESULT_PTR } from "../abi";
+import { LARGEST_STRING, STATE_RESULT_LENGTH, STATE_RESULT_PTR } from "../abi";
+import { REFUSED_OUT_OF_MEMORY } from "../status";
 import { parseDouble, parsedDouble } from "../base/double";
 import { allocBuffer } from "../heap/buffers";
 import { free, sizeOf } from "../heap/heap";

@@ -5,7 +5,8 @@
 // expired key, a corrupt payload, rare options, out of memory) returns LEFT_TO_HANDLER. The TypeScript
 // handler (src/commands/generic/dump.ts) then runs the command from the start, so nothing may be changed
 // before that return.
-import { EVENT_RESTORE, LEFT_TO_HANDLER, RECORDED, STATE_DB, STATE_NOW_MS, STATE_RESULT_PTR } from "../abi";
+import { EVENT_RESTORE, STATE_DB, STATE_NOW_MS, STATE_RESULT_PTR } from "../abi";
+import { LEFT_TO_HANDLER, RECORDED } from "../status";
 import { Args, isWord } from "../wire/args";
 import { crc64 } from "../base/crc64";
 import { Events } from "../keyspace/events";

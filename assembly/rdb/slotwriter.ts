@@ -17,7 +17,8 @@
 //   writer (80 bytes):
 //     | database u32 | slot u32 | rank u64 (2^32 when done) | early set: hashtable header, 16 bytes |
 //     | entry being written u32 (0 if none) | RDB version u32 | cursor in its value, 40 bytes |
-import { EVICT_LFU, EVICT_LRU, REFUSED_OUT_OF_MEMORY, STATE_ACCESS_CLOCK } from "../abi";
+import { EVICT_LFU, EVICT_LRU, STATE_ACCESS_CLOCK } from "../abi";
+import { REFUSED_OUT_OF_MEMORY } from "../status";
 import { hashOf } from "../base/siphash";
 import { evictionRule } from "../eviction/rule";
 import { allocBuffer } from "../heap/buffers";

@@ -5,8 +5,6 @@
 //   | length u32 | bytes | padding to 4 bytes | length u32 | ...
 import {
   ENCODING_LISTPACK,
-  REFUSED_OUT_OF_MEMORY,
-  REFUSED_WRONG_TYPE,
   STATE_RESULT_NUMBER,
   STATE_RESULT_PTR,
   TYPE_LIST,
@@ -14,6 +12,7 @@ import {
   TYPE_SET,
   TYPE_ZSET,
 } from "../abi";
+import { REFUSED_OUT_OF_MEMORY, REFUSED_WRONG_TYPE } from "../status";
 import { Bytes } from "../base/bytes";
 import { slotOf } from "../base/crc16";
 import { fieldOf } from "../hash/access";

@@ -3,7 +3,8 @@
 //
 // All keys are looked up first, so a key of the wrong type always fails the command, whatever the other keys
 // contain.
-import { REFUSED_OUT_OF_MEMORY, REFUSED_WRONG_TYPE, TYPE_SET } from "../abi";
+import { TYPE_SET } from "../abi";
+import { REFUSED_OUT_OF_MEMORY, REFUSED_WRONG_TYPE } from "../status";
 import { Args } from "../wire/args";
 import { slotOf } from "../base/crc16";
 import { Entry } from "../table/entry";

@@ -7,13 +7,15 @@ import {
   EVENT_SDIFFSTORE,
   EVENT_SINTERSTORE,
   EVENT_SUNIONSTORE,
+  STATE_DB,
+} from "../abi";
+import {
   REFUSED_NUMKEYS_NOT_POSITIVE,
   REFUSED_NUMKEYS_TOO_MANY,
   REFUSED_NEGATIVE_LIMIT,
   REFUSED_OUT_OF_MEMORY,
   REFUSED_SYNTAX,
-  STATE_DB,
-} from "../abi";
+} from "../status";
 import { placeIn } from "../keyspace/access";
 import { Args, isWord } from "../wire/args";
 import { NOT_OPEN, closeWithSet, openReply } from "../wire/deferred";

@@ -3,17 +3,14 @@
 //
 // The members are selected, and the reply and the propagated command are written, before the set is modified.
 // Running out of memory therefore leaves the set unchanged.
+import { ENCODING_INTSET, ENCODING_LISTPACK, EVENT_DEL, EVENT_SPOP } from "../abi";
 import {
-  ENCODING_INTSET,
-  ENCODING_LISTPACK,
-  EVENT_DEL,
-  EVENT_SPOP,
   RECORDED,
   REFUSED_NOT_POSITIVE,
   REFUSED_OUT_OF_MEMORY,
   REFUSED_SYNTAX,
   REFUSED_WRONG_TYPE,
-} from "../abi";
+} from "../status";
 import { Args } from "../wire/args";
 import { Entry } from "../table/entry";
 import { Events } from "../keyspace/events";

@@ -5,7 +5,7 @@ import {
   REFUSED_OUT_OF_MEMORY,
   REFUSED_SYNTAX,
   REFUSED_WRONG_TYPE,
-} from "../abi";
+} from "../status";
 import { Args } from "../wire/args";
 import { lookupRead } from "../keyspace/expiry";
 import { parse, parsedInteger } from "../base/integers";

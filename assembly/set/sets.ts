@@ -1,14 +1,6 @@
 // SADD, SREM, SMOVE, SISMEMBER, SMISMEMBER, SCARD and SMEMBERS.
-import {
-  ENCODING_RECORD,
-  EVENT_DEL,
-  EVENT_NEW,
-  EVENT_SADD,
-  EVENT_SREM,
-  REFUSED_OUT_OF_MEMORY,
-  REFUSED_WRONG_TYPE,
-  TYPE_SET,
-} from "../abi";
+import { ENCODING_RECORD, EVENT_DEL, EVENT_NEW, EVENT_SADD, EVENT_SREM, TYPE_SET } from "../abi";
+import { REFUSED_OUT_OF_MEMORY, REFUSED_WRONG_TYPE } from "../status";
 import { Args } from "../wire/args";
 import { slotOf } from "../base/crc16";
 import { Entry, entrySize } from "../table/entry";

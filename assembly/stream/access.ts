@@ -1,5 +1,6 @@
 // Helpers shared by the stream commands: key lookup, and writing IDs and entries to the reply.
-import { REFUSED_WRONG_TYPE, TYPE_STREAM } from "../abi";
+import { TYPE_STREAM } from "../abi";
+import { REFUSED_WRONG_TYPE } from "../status";
 import { slotOf } from "../base/crc16";
 import { render } from "../base/integers";
 import { Listpack } from "../formats/listpack";

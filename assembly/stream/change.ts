@@ -6,6 +6,10 @@ import {
   EVENT_XDEL,
   EVENT_XSETID,
   EVENT_XTRIM,
+  STATE_NOW_MS,
+  TYPE_STREAM,
+} from "../abi";
+import {
   RECORDED,
   REFUSED_ARITY,
   REFUSED_ENTRY_TOO_LONG,
@@ -22,9 +26,7 @@ import {
   REFUSED_SETID_TOP,
   REFUSED_STREAM_ID,
   REFUSED_SYNTAX,
-  STATE_NOW_MS,
-  TYPE_STREAM,
-} from "../abi";
+} from "../status";
 import { parse, parsedInteger } from "../base/integers";
 import { isReplayed } from "../base/replay";
 import { Events } from "../keyspace/events";

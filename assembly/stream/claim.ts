@@ -13,7 +13,7 @@ import {
   REFUSED_OUT_OF_MEMORY,
   REFUSED_STREAM_ID,
   REFUSED_SYNTAX,
-} from "../abi";
+} from "../status";
 import { isReplayed } from "../base/replay";
 import { parse, parsedInteger } from "../base/integers";
 import { seekEntry } from "../streamstore/cursor";

@@ -1,12 +1,12 @@
 // XDELEX and XACKDEL: delete entries under a policy for their pending IDs (references.ts).
+import { EVENT_XDEL } from "../abi";
 import {
-  EVENT_XDEL,
   RECORDED,
   REFUSED_IDS_MISSING,
   REFUSED_OUT_OF_MEMORY,
   REFUSED_STREAM_ID,
   REFUSED_SYNTAX,
-} from "../abi";
+} from "../status";
 import { Events } from "../keyspace/events";
 import { acknowledge } from "../streamstore/groups";
 import { Name } from "../streamstore/names";

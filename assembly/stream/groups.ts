@@ -7,6 +7,12 @@ import {
   EVENT_XGROUP_DESTROY,
   EVENT_XGROUP_MKSTREAM,
   EVENT_XGROUP_SETID,
+  STATE_NOW_MS,
+  STATE_RESULT_LENGTH,
+  STATE_RESULT_PTR,
+  TYPE_STREAM,
+} from "../abi";
+import {
   RECORDED,
   REFUSED_GROUP_EXISTS,
   REFUSED_GROUP_NEEDS_KEY,
@@ -16,11 +22,7 @@ import {
   REFUSED_OUT_OF_MEMORY,
   REFUSED_STREAM_ID,
   REFUSED_SUBCOMMAND_SYNTAX,
-  STATE_NOW_MS,
-  STATE_RESULT_LENGTH,
-  STATE_RESULT_PTR,
-  TYPE_STREAM,
-} from "../abi";
+} from "../status";
 import { isReplayed } from "../base/replay";
 import { parse, parsedInteger } from "../base/integers";
 import { Events } from "../keyspace/events";

@@ -3,7 +3,7 @@
 // parsed by the rules of C's strtoull.
 import { parse, parsedInteger } from "../base/integers";
 import { Args } from "../wire/args";
-import { REFUSED_END_ID, REFUSED_START_ID, REFUSED_STREAM_ID } from "../abi";
+import { REFUSED_END_ID, REFUSED_START_ID, REFUSED_STREAM_ID } from "../status";
 
 /** The ID that a `read…` function or `setId` has set. Valid until the next call of a function in this file. */
 export let parsedMs: u64 = 0;

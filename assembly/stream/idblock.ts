@@ -4,7 +4,7 @@ import {
   REFUSED_IDS_TOO_FEW,
   REFUSED_NACK_IDS_COUNT,
   REFUSED_NACK_IDS_TOO_FEW,
-} from "../abi";
+} from "../status";
 import { parse, parsedInteger } from "../base/integers";
 import { Args, isWord } from "../wire/args";
 

@@ -1,4 +1,5 @@
 // Deduplicates XADD … IDMP and IDMPAUTO, and implements XCFGSET and XIDMPRECORD.
+import { STATE_RESULT_LENGTH, STATE_RESULT_PTR } from "../abi";
 import {
   REFUSED_IDMP_CONFLICT,
   REFUSED_IDMP_DURATION,
@@ -14,9 +15,7 @@ import {
   REFUSED_OUT_OF_MEMORY,
   REFUSED_STREAM_ID,
   REFUSED_SYNTAX,
-  STATE_RESULT_LENGTH,
-  STATE_RESULT_PTR,
-} from "../abi";
+} from "../status";
 import { parse, parsedInteger } from "../base/integers";
 import { isReplayed } from "../base/replay";
 import { hashHigh, xxh128 } from "../base/xxh128";

@@ -5,7 +5,7 @@ import {
   REFUSED_NO_SUCH_KEY,
   REFUSED_OUT_OF_MEMORY,
   REFUSED_SUBCOMMAND_SYNTAX,
-} from "../abi";
+} from "../status";
 import { parse, parsedInteger } from "../base/integers";
 import { beginAll, beginEntries, nextEntry } from "../streamstore/cursor";
 import { findGroup } from "../streamstore/groups";

@@ -1,6 +1,6 @@
 // XNACK: releases pending entries from their consumers, so that any consumer can claim them at once.
+import { EVENT_READY, TYPE_STREAM } from "../abi";
 import {
-  EVENT_READY,
   REFUSED_NACK_IDS_MISSING,
   REFUSED_NACK_MODE,
   REFUSED_NACK_OPTION,
@@ -8,8 +8,7 @@ import {
   REFUSED_NOT_INTEGER,
   REFUSED_OUT_OF_MEMORY,
   REFUSED_STREAM_ID,
-  TYPE_STREAM,
-} from "../abi";
+} from "../status";
 import { parse, parsedInteger } from "../base/integers";
 import { Events } from "../keyspace/events";
 import { seekEntry } from "../streamstore/cursor";

@@ -1,5 +1,5 @@
 // XPENDING: lists the entries that were delivered to a consumer group and not yet acknowledged.
-import { REFUSED_NOT_INTEGER, REFUSED_NO_GROUP, REFUSED_OUT_OF_MEMORY, REFUSED_SYNTAX } from "../abi";
+import { REFUSED_NOT_INTEGER, REFUSED_NO_GROUP, REFUSED_OUT_OF_MEMORY, REFUSED_SYNTAX } from "../status";
 import { parse, parsedInteger } from "../base/integers";
 import { findConsumer, findGroup } from "../streamstore/groups";
 import { IdCell, IdTree, endCell, findId, nextCell, seekAfter, seekId } from "../streamstore/idtree";

@@ -1,5 +1,5 @@
 // XLEN, XRANGE and XREVRANGE.
-import { REFUSED_NOT_INTEGER, REFUSED_OUT_OF_MEMORY, REFUSED_SYNTAX } from "../abi";
+import { REFUSED_NOT_INTEGER, REFUSED_OUT_OF_MEMORY, REFUSED_SYNTAX } from "../status";
 import { parse, parsedInteger } from "../base/integers";
 import { beginEntries } from "../streamstore/cursor";
 import { Stream } from "../streamstore/stream";

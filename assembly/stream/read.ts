@@ -1,5 +1,6 @@
 // XREAD, and the option parsing that it shares with XREADGROUP. A request that has to block is validated here
 // and then passed on to its TypeScript handler (src/commands/stream/blocking.ts).
+import { STATE_PROTOCOL, STATE_RESULT_LENGTH, STATE_RESULT_PTR } from "../abi";
 import {
   LEFT_TO_HANDLER,
   REFUSED_MIN_IDLE,
@@ -20,10 +21,7 @@ import {
   REFUSED_TIMEOUT_RANGE,
   REFUSED_UNBALANCED_GROUP,
   REFUSED_UNBALANCED_STREAMS,
-  STATE_PROTOCOL,
-  STATE_RESULT_LENGTH,
-  STATE_RESULT_PTR,
-} from "../abi";
+} from "../status";
 import { slotOf } from "../base/crc16";
 import { parse, parsedInteger } from "../base/integers";
 import { lookup } from "../keyspace/expiry";

@@ -13,7 +13,7 @@ import {
   REFUSED_NO_GROUP_TO_READ,
   REFUSED_OUT_OF_MEMORY,
   REFUSED_STREAM_ID,
-} from "../abi";
+} from "../status";
 import { isReplayed } from "../base/replay";
 import { slotOf } from "../base/crc16";
 import { lookup } from "../keyspace/expiry";

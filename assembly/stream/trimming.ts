@@ -1,5 +1,6 @@
 // Parses, applies and propagates the trimming options of XADD and XTRIM (MAXLEN or MINID, `=` or `~`, LIMIT).
 // policytrim.ts applies them if DELREF or ACKED is given.
+import { STATE_STREAM_MAX_ENTRIES } from "../abi";
 import {
   REFUSED_IDMP_AUTO_PID,
   REFUSED_IDMP_GIVEN_ID,
@@ -15,8 +16,7 @@ import {
   REFUSED_TRIM_LENGTH,
   REFUSED_TRIM_LIMIT,
   REFUSED_TWO_STRATEGIES,
-  STATE_STREAM_MAX_ENTRIES,
-} from "../abi";
+} from "../status";
 import { parse, parsedInteger } from "../base/integers";
 import { isReplayed } from "../base/replay";
 import { Found, beginAll, includeDeleted, nextEntry } from "../streamstore/cursor";

@@ -1,8 +1,6 @@
 // INCR, DECR, INCRBY, DECRBY and INCRBYFLOAT. Integer-encoded values are updated in place.
+import { ENCODING_INT, EVENT_INCRBY, EVENT_INCRBYFLOAT } from "../abi";
 import {
-  ENCODING_INT,
-  EVENT_INCRBY,
-  EVENT_INCRBYFLOAT,
   LEFT_TO_HANDLER,
   RECORDED,
   REFUSED_DECREMENT_OVERFLOW,
@@ -10,7 +8,7 @@ import {
   REFUSED_OUT_OF_MEMORY,
   REFUSED_OVERFLOW,
   REFUSED_WRONG_TYPE,
-} from "../abi";
+} from "../status";
 import { Args } from "../wire/args";
 import { Entry, isString, stringBytes, stringLength } from "../table/entry";
 import { Events } from "../keyspace/events";

@@ -1,5 +1,6 @@
 // Shortcuts for GETDEL, and for GETEX with a time in the future. The handlers take the other requests.
-import { EVENT_DEL, LEFT_TO_HANDLER, RECORDED, REFUSED_OUT_OF_MEMORY } from "../abi";
+import { EVENT_DEL } from "../abi";
+import { LEFT_TO_HANDLER, RECORDED, REFUSED_OUT_OF_MEMORY } from "../status";
 import { applyExpiry, recordExpiry } from "../keys/expire";
 import { Events } from "../keyspace/events";
 import { lookupForDelete, lookupRead, lookupWrite } from "../keyspace/expiry";

@@ -1,6 +1,7 @@
 // Multi-key commands: MGET, MSET, MSETNX, DEL, UNLINK, EXISTS and TOUCH. The TypeScript host passes only the
 // first key's hash slot, so the slots of the other keys are computed here.
-import { EVENT_DEL, EVENT_SET, REFUSED_ARITY, REFUSED_OUT_OF_MEMORY, STATE_LRM } from "../abi";
+import { EVENT_DEL, EVENT_SET, STATE_LRM } from "../abi";
+import { REFUSED_ARITY, REFUSED_OUT_OF_MEMORY } from "../status";
 import { Args } from "../wire/args";
 import { slotOf } from "../base/crc16";
 import { Database, slotForInsert } from "../keyspace/database";

@@ -1,14 +1,12 @@
 // Commands on part of a string value: APPEND, SETRANGE and GETRANGE.
+import { EVENT_APPEND, EVENT_SETRANGE, STATE_STRING_MAX } from "../abi";
 import {
-  EVENT_APPEND,
-  EVENT_SETRANGE,
   REFUSED_NOT_INTEGER,
   REFUSED_OFFSET,
   REFUSED_OUT_OF_MEMORY,
   REFUSED_STRING_TOO_LONG,
   REFUSED_WRONG_TYPE,
-  STATE_STRING_MAX,
-} from "../abi";
+} from "../status";
 import { Args } from "../wire/args";
 import { Entry, isString, stringBytes, stringLength } from "../table/entry";
 import { recordHllBytes } from "../hyperloglog/propagate";

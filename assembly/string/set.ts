@@ -1,15 +1,7 @@
 // Shortcuts for SET, SETEX, PSETEX and GETSET. The handlers take comparisons, repeated options, times that are not in
 // the future, and long requests that must be rewritten. They also report the errors.
-import {
-  CLASS_GENERIC,
-  CLASS_STRING,
-  EVENT_EXPIRE,
-  EVENT_SET,
-  LEFT_TO_HANDLER,
-  RECORDED,
-  REFUSED_OUT_OF_MEMORY,
-  STATE_EVENTS_WANTED,
-} from "../abi";
+import { CLASS_GENERIC, CLASS_STRING, EVENT_EXPIRE, EVENT_SET, STATE_EVENTS_WANTED } from "../abi";
+import { LEFT_TO_HANDLER, RECORDED, REFUSED_OUT_OF_MEMORY } from "../status";
 import { Events } from "../keyspace/events";
 import { lookup, lookupRead, lookupWrite } from "../keyspace/expiry";
 import { futureTimeAt, MILLISECONDS, optionTimeAt, SECONDS } from "../keyspace/expirytime";

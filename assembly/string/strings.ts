@@ -3,7 +3,8 @@
 // Like all engine commands, these read their arguments from the argv table and write their reply to the reply
 // buffer. They return the number of changes made, or a negative REFUSED_ code if they fail before changing
 // anything (see abi.ts).
-import { EVENT_SET, REFUSED_OUT_OF_MEMORY, REFUSED_WRONG_TYPE } from "../abi";
+import { EVENT_SET } from "../abi";
+import { REFUSED_OUT_OF_MEMORY, REFUSED_WRONG_TYPE } from "../status";
 import { Args } from "../wire/args";
 import { Loan } from "../heap/loans";
 import { Entry, isString, stringBytes, stringLength } from "../table/entry";

@@ -4,7 +4,8 @@
 //   return Refusal.begin("expected value at line ").integer(line).status();
 //
 // The host sends the text unchanged, so the text includes the error code, if it has one.
-import { REFUSED_WITH_TEXT, STATE_RESULT_LENGTH, STATE_RESULT_PTR, UNSUPPORTED_SUFFIX } from "../abi";
+import { STATE_RESULT_LENGTH, STATE_RESULT_PTR } from "../abi";
+import { REFUSED_WITH_TEXT, UNSUPPORTED_SUFFIX } from "../status";
 import { render } from "../base/integers";
 import { isReplayed } from "../base/replay";
 

@@ -4,8 +4,6 @@
 // The reply functions do not check capacity. A command calls `Reply.reserve` before it modifies any data, so
 // that it can still fail cleanly when out of memory.
 import {
-  REFUSED_OUT_OF_MEMORY,
-  REPLY_BY_REFERENCE,
   STATE_PROTOCOL,
   STATE_REPLY,
   STATE_REPLY_END,
@@ -13,6 +11,7 @@ import {
   STATE_RESULT_LENGTH,
   STATE_RESULT_PTR,
 } from "../abi";
+import { REFUSED_OUT_OF_MEMORY, REPLY_BY_REFERENCE } from "../status";
 import { Bytes } from "../base/bytes";
 import { MAX_DOUBLE_BYTES, renderShortDouble } from "../base/doubletext";
 import { allocBuffer, resizeBuffer } from "../heap/buffers";

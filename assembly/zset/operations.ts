@@ -1,15 +1,13 @@
 // ZUNION, ZINTER, ZDIFF, their STORE variants, and ZINTERCARD. The algorithms are in algebra.ts.
+import { EVENT_ZDIFFSTORE, EVENT_ZINTERSTORE, EVENT_ZUNIONSTORE } from "../abi";
 import {
-  EVENT_ZDIFFSTORE,
-  EVENT_ZINTERSTORE,
-  EVENT_ZUNIONSTORE,
   REFUSED_NEGATIVE_LIMIT,
   REFUSED_WEIGHT,
   REFUSED_NOT_INTEGER,
   REFUSED_NO_INPUT_KEYS,
   REFUSED_OUT_OF_MEMORY,
   REFUSED_SYNTAX,
-} from "../abi";
+} from "../status";
 import { Args, isWord } from "../wire/args";
 import { Notation, parseDouble, parsedDouble } from "../base/double";
 import { parse, parsedInteger } from "../base/integers";

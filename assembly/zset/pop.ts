@@ -3,9 +3,8 @@
 //
 // The reply is written before any member is removed, so running out of memory leaves the sorted set
 // unchanged.
+import { EVENT_ZPOPMAX, EVENT_ZPOPMIN, TYPE_ZSET } from "../abi";
 import {
-  EVENT_ZPOPMAX,
-  EVENT_ZPOPMIN,
   LEFT_TO_HANDLER,
   RECORDED,
   REFUSED_COUNT_NOT_POSITIVE,
@@ -14,8 +13,7 @@ import {
   REFUSED_OUT_OF_MEMORY,
   REFUSED_SYNTAX,
   REFUSED_WRONG_TYPE,
-  TYPE_ZSET,
-} from "../abi";
+} from "../status";
 import { Args, isWord } from "../wire/args";
 import { slotOf } from "../base/crc16";
 import { beginPop, canPopNow, endPop } from "../keyspace/blocking-pop";

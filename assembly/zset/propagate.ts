@@ -1,6 +1,6 @@
 // Rewrites the sorted set writes that some replicas would reject: those with an option that only Redis 8 or only
 // Valkey has, and those with a number that Valkey cannot parse. A function that returns false is out of memory.
-import { RECORDED, REFUSED_OUT_OF_MEMORY } from "../abi";
+import { RECORDED, REFUSED_OUT_OF_MEMORY } from "../status";
 import { parseDouble, parsedDouble } from "../base/double";
 import { renderDouble } from "../base/doubletext";
 import { Args } from "../wire/args";

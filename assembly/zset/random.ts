@@ -7,7 +7,7 @@ import {
   REFUSED_PAIR_COUNT_RANGE,
   REFUSED_SYNTAX,
   REFUSED_WRONG_TYPE,
-} from "../abi";
+} from "../status";
 import { Args, isWord } from "../wire/args";
 import { randomBelow } from "../base/random";
 import { lookupRead } from "../keyspace/expiry";

@@ -6,6 +6,8 @@ import {
   EVENT_ZREMRANGEBYLEX,
   EVENT_ZREMRANGEBYRANK,
   EVENT_ZREMRANGEBYSCORE,
+} from "../abi";
+import {
   RECORDED,
   REFUSED_LEX_RANGE,
   REFUSED_LIMIT_BY_RANK,
@@ -15,7 +17,7 @@ import {
   REFUSED_SYNTAX,
   REFUSED_WITHSCORES_BY_LEX,
   REFUSED_WRONG_TYPE,
-} from "../abi";
+} from "../status";
 import { Args, isWord } from "../wire/args";
 import { slotOf } from "../base/crc16";
 import { Notation } from "../base/double";

@@ -6,7 +6,7 @@ import {
   REFUSED_SCORE_RANGE,
   REFUSED_SYNTAX,
   REFUSED_WRONG_TYPE,
-} from "../abi";
+} from "../status";
 import { Args, isWord } from "../wire/args";
 import { lookupRead } from "../keyspace/expiry";
 import {

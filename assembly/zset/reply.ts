@@ -1,6 +1,7 @@
 // Writes members of the sorted set selected with `Zset.open` to the reply. With scores, RESP2 uses a flat
 // array of alternating members and scores, and RESP3 uses an array of [member, score] pairs.
-import { REFUSED_OUT_OF_MEMORY, STATE_PROTOCOL } from "../abi";
+import { STATE_PROTOCOL } from "../abi";
+import { REFUSED_OUT_OF_MEMORY } from "../status";
 import { MAX_LINE_BYTES, Reply, replyArray, replyBulk, replyDouble } from "../wire/reply";
 import {
   cellLength,

@@ -1,7 +1,8 @@
 // The temporary sorted set in which ZRANGESTORE, ZUNION, ZINTER, ZDIFF and the geospatial STORE options build
 // their result. The result is built outside the keyspace as a hashtable plus a tree. When stored under a key,
 // the result is converted to a listpack if it is small enough.
-import { ENCODING_LISTPACK, ENCODING_RECORD, EVENT_DEL, REFUSED_OUT_OF_MEMORY, TYPE_ZSET } from "../abi";
+import { ENCODING_LISTPACK, ENCODING_RECORD, EVENT_DEL, TYPE_ZSET } from "../abi";
+import { REFUSED_OUT_OF_MEMORY } from "../status";
 import { Args } from "../wire/args";
 import { slotOf } from "../base/crc16";
 import { Entry, createEntry } from "../table/entry";

@@ -5,7 +5,8 @@
 // Each input is described by 16 bytes:
 //
 //   | keyspace entry u32 (0 if the key does not exist) | member count u32 | weight f64 |
-import { ENCODING_LISTPACK, REFUSED_OUT_OF_MEMORY, REFUSED_WRONG_TYPE, TYPE_SET, TYPE_ZSET } from "../abi";
+import { ENCODING_LISTPACK, TYPE_SET, TYPE_ZSET } from "../abi";
+import { REFUSED_OUT_OF_MEMORY, REFUSED_WRONG_TYPE } from "../status";
 import { Args } from "../wire/args";
 import { slotOf } from "../base/crc16";
 import { mergeSort } from "../base/sort";

@@ -1,9 +1,6 @@
 // ZADD, ZINCRBY and ZREM.
+import { EVENT_DEL, EVENT_ZADD, EVENT_ZINCR, EVENT_ZREM } from "../abi";
 import {
-  EVENT_DEL,
-  EVENT_ZADD,
-  EVENT_ZINCR,
-  EVENT_ZREM,
   RECORDED,
   REFUSED_NOT_FLOAT,
   REFUSED_OUT_OF_MEMORY,
@@ -13,7 +10,7 @@ import {
   REFUSED_ZADD_INCR_PAIRS,
   REFUSED_ZADD_NX_GT_LT,
   REFUSED_ZADD_NX_XX,
-} from "../abi";
+} from "../status";
 import { Args, isWord } from "../wire/args";
 import { Notation, parseDouble, parsedDouble } from "../base/double";
 import { Events } from "../keyspace/events";

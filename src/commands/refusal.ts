@@ -11,7 +11,7 @@ import {
   REFUSED_FIELD_TIME_RANGE,
   REFUSED_UNKNOWN_ARGUMENT,
   REFUSED_WITH_TEXT,
-} from "../../assembly/abi.ts";
+} from "../../assembly/status.ts";
 import { byteText } from "../base/byte-text.ts";
 import type { Args } from "../engine/args.ts";
 import type { Memory } from "../engine/memory.ts";

@@ -1,7 +1,8 @@
 // Converts a large collection from its RDB encoding into a series of commands. Each command adds a batch of
 // elements to the key. The engine (the WebAssembly module) does the conversion: see
 // assembly/rdb/additions.ts.
-import { REFUSED_OUT_OF_MEMORY, STATE_RESULT_NUMBER } from "../../assembly/abi.ts";
+import { STATE_RESULT_NUMBER } from "../../assembly/abi.ts";
+import { REFUSED_OUT_OF_MEMORY } from "../../assembly/status.ts";
 import { OUT_OF_MEMORY } from "../resp/errors.ts";
 import type { Memory } from "./memory.ts";
 import { RDB_TYPE_HASH_METADATA } from "../../assembly/rdb/format.ts";

@@ -1,12 +1,8 @@
 // Loads one value from its RDB encoding. The engine (the WebAssembly module) builds the value outside the
 // keyspace. The input arrives in chunks that may end at any byte, so the whole encoding need not be in memory
 // next to the value. Storing the finished value replaces the key atomically.
-import {
-  REFUSED_OUT_OF_MEMORY,
-  REFUSED_WITH_TEXT,
-  STATE_RESULT_LENGTH,
-  STATE_RESULT_NUMBER,
-} from "../../assembly/abi.ts";
+import { STATE_RESULT_LENGTH, STATE_RESULT_NUMBER } from "../../assembly/abi.ts";
+import { REFUSED_OUT_OF_MEMORY, REFUSED_WITH_TEXT } from "../../assembly/status.ts";
 import {
   RDB_PAYLOAD_DAMAGED,
   RDB_VALUE_EMPTY,

@@ -1,12 +1,12 @@
 // Wraps the RDB functions of the engine (the WebAssembly module that contains the keyspace): checksums, LZF
 // compression, and the serialization of values for DUMP, RESTORE and snapshots.
 import {
-  REFUSED_OUT_OF_MEMORY,
   EXPIRED_ALIVE,
   STATE_SKIP_CHECKSUM,
   STATE_RESULT_NUMBER,
   LARGEST_STRING,
 } from "../../assembly/abi.ts";
+import { REFUSED_OUT_OF_MEMORY } from "../../assembly/status.ts";
 import { RDB_VERSION_NEWEST } from "../../assembly/rdb/format.ts";
 import { OUT_OF_MEMORY } from "../resp/errors.ts";
 import type { Slice } from "../resp/reply.ts";

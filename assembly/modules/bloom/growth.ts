@@ -1,5 +1,5 @@
 // Allocates the sub-filters of a command before the command changes anything.
-import { REFUSED_OUT_OF_MEMORY } from "../../abi";
+import { REFUSED_OUT_OF_MEMORY } from "../../status";
 import { Cause, refuse } from "../../wire/refusal";
 import { canEverFit } from "../size";
 import { Chain, EXACT_SIZE, NON_SCALING } from "./chain";

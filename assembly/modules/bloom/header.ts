@@ -6,7 +6,7 @@
 // Then, for each sub-filter from the oldest:
 //
 //   | bytes u64 | bits u64 | items u64 | errorRate f64 | bitsPerItem f64 | hashes u32 | capacity u64 | log2Bits u8 |
-import { REFUSED_OUT_OF_MEMORY } from "../../abi";
+import { REFUSED_OUT_OF_MEMORY } from "../../status";
 import { refuse } from "../../wire/refusal";
 import { Chain, areKnownOptions } from "./chain";
 import { allocateBitmaps } from "./growth";

@@ -4,7 +4,7 @@
 //   for each sub-filter from the oldest: capacity, errorRate, hashes, bitsPerItem, bits, log2Bits, bitmap, items
 //
 // Versions 2 and 3 lack the expansion, and version 1 also lacks the options.
-import { REFUSED_OUT_OF_MEMORY } from "../../abi";
+import { REFUSED_OUT_OF_MEMORY } from "../../status";
 import { RDB_PAYLOAD_DAMAGED } from "../../rdb/format";
 import { Field } from "../../rdb/module/field";
 import { refuse } from "../../wire/refusal";

@@ -4,7 +4,7 @@
 // value, as in Redis.
 //
 //   RDB form:  width, depth, total (integers), the rows (one text)
-import { REFUSED_OUT_OF_MEMORY } from "../../abi";
+import { REFUSED_OUT_OF_MEMORY } from "../../status";
 import { mix } from "../../base/digest";
 import { murmur32 } from "../../base/murmur";
 import { alloc, free, sizeOf } from "../../heap/heap";

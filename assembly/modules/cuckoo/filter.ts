@@ -6,7 +6,7 @@
 //   sub-filter  | bucket | bucket | … |                     one heap block each
 //
 // Sub-filter i has buckets * expansion^i buckets. Both factors are powers of two.
-import { REFUSED_OUT_OF_MEMORY } from "../../abi";
+import { REFUSED_OUT_OF_MEMORY } from "../../status";
 import { murmur64 } from "../../base/murmur";
 import { alloc, free, resize, sizeOf } from "../../heap/heap";
 import { Cause, refuse } from "../../wire/refusal";

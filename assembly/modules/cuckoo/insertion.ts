@@ -1,6 +1,6 @@
 // Inserts the items of one command. Only an attempt shows whether an item needs a new sub-filter, so an undo log keeps
 // the earlier content of each written slot, and a command that fails is rolled back.
-import { REFUSED_OUT_OF_MEMORY } from "../../abi";
+import { REFUSED_OUT_OF_MEMORY } from "../../status";
 import { Scratch } from "../../heap/scratch";
 import { EMPTY, Filter, fingerprintOf, otherPosition } from "./filter";
 

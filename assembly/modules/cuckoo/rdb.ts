@@ -2,7 +2,7 @@
 //
 //   count, buckets, items, deletions, bucketSize, maxIterations, expansion
 //   for each sub-filter from the oldest: buckets, slots
-import { REFUSED_OUT_OF_MEMORY } from "../../abi";
+import { REFUSED_OUT_OF_MEMORY } from "../../status";
 import { RDB_PAYLOAD_DAMAGED } from "../../rdb/format";
 import { Field } from "../../rdb/module/field";
 import { refuse } from "../../wire/refusal";

@@ -1,5 +1,5 @@
 // The RDB form of a document: one text field, which contains JSON text, or CBOR in the newest version.
-import { REFUSED_WITH_TEXT } from "../../abi";
+import { REFUSED_WITH_TEXT } from "../../status";
 import { mix } from "../../base/digest";
 import { RDB_PAYLOAD_DAMAGED } from "../../rdb/format";
 import { Field, MIN_PIECE_ROOM, PRODUCER_STATE_BYTES } from "../../rdb/module/field";

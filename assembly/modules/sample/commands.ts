@@ -1,12 +1,11 @@
 // The commands of a log: one write and one read.
+import { EVENT_MODIFIED, STATE_DB } from "../../abi";
 import {
-  EVENT_MODIFIED,
   REFUSED_NOT_FLOAT,
   REFUSED_NOT_INTEGER,
   REFUSED_OUT_OF_MEMORY,
   REFUSED_WRONG_TYPE,
-  STATE_DB,
-} from "../../abi";
+} from "../../status";
 import { parseDouble, parsedDouble } from "../../base/double";
 import { parse, parsedInteger } from "../../base/integers";
 import { placeIn } from "../../keyspace/access";

@@ -4,7 +4,7 @@
 //   line       | length u32 | bytes |             one heap block each
 //
 //   RDB form:  number of lines (integer), weight (double), the lines (a text each)
-import { REFUSED_OUT_OF_MEMORY } from "../../abi";
+import { REFUSED_OUT_OF_MEMORY } from "../../status";
 import { mix } from "../../base/digest";
 import { alloc, free, resize, sizeOf } from "../../heap/heap";
 import { registerKind } from "../../kinds/extended";

@@ -1,6 +1,6 @@
 // Checks the untrusted data of a loaded chunk, and adds the chunk to its series. All samples are decoded, but only the
 // last one is encoded again, which restores the state of the encoder.
-import { REFUSED_OUT_OF_MEMORY } from "../../abi";
+import { REFUSED_OUT_OF_MEMORY } from "../../status";
 import { RDB_PAYLOAD_DAMAGED } from "../../rdb/format";
 import { Block } from "./block";
 import { Chunk, ROOM_BYTES } from "./chunk";

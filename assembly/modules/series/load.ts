@@ -1,6 +1,6 @@
 // Builds a time series from the untrusted fields of its RDB form (form.ts). `Series.draft` collects the labels, and
 // later the fields of each chunk. The totals among the settings are ignored, because the chunks determine them.
-import { REFUSED_OUT_OF_MEMORY } from "../../abi";
+import { REFUSED_OUT_OF_MEMORY } from "../../status";
 import { equal } from "../../base/bytes";
 import { alloc, free, resize, sizeOf } from "../../heap/heap";
 import { RDB_PAYLOAD_DAMAGED } from "../../rdb/format";

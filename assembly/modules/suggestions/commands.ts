@@ -1,13 +1,12 @@
 // FT.SUGADD, FT.SUGDEL, FT.SUGGET and FT.SUGLEN.
+import { STATE_RESULT_LENGTH, STATE_RESULT_PTR } from "../../abi";
 import {
   REFUSED_ARITY,
   REFUSED_OUT_OF_MEMORY,
   REFUSED_SUGADD_OPTION,
   REFUSED_SUGGET_OPTION,
   REFUSED_WRONG_TYPE,
-  STATE_RESULT_LENGTH,
-  STATE_RESULT_PTR,
-} from "../../abi";
+} from "../../status";
 import { parseDouble, parsedDouble } from "../../base/double";
 import { isReplayed } from "../../base/replay";
 import { free } from "../../heap/heap";

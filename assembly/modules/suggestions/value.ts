@@ -3,7 +3,7 @@
 //
 //   RDB form:  number of suggestions (integer), and for each:
 //              text and NUL, weight (double), payload and NUL (since version 1), an unused integer (version 2)
-import { REFUSED_OUT_OF_MEMORY } from "../../abi";
+import { REFUSED_OUT_OF_MEMORY } from "../../status";
 import { compare } from "../../base/bytes";
 import { mix } from "../../base/digest";
 import { free, sizeOf } from "../../heap/heap";

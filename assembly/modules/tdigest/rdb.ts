@@ -8,7 +8,7 @@
 //
 // RedisBloom 8.8 keeps weights as integers. A release that validates them may refuse a tag, so the copy tools remove the
 // tags for such a target (src/copy/source/plain-digest.ts).
-import { REFUSED_OUT_OF_MEMORY } from "../../abi";
+import { REFUSED_OUT_OF_MEMORY } from "../../status";
 import { RDB_PAYLOAD_DAMAGED } from "../../rdb/format";
 import { Field } from "../../rdb/module/field";
 import { refuse } from "../../wire/refusal";

@@ -1,6 +1,6 @@
 // The RDB form of a top-k sketch, which is RedisBloom's: the fields of `Head`, then `k` names with their final NUL. A
 // vacant position has an empty name too, so only the fingerprint identifies the empty item.
-import { REFUSED_OUT_OF_MEMORY } from "../../abi";
+import { REFUSED_OUT_OF_MEMORY } from "../../status";
 import { alloc } from "../../heap/heap";
 import { RDB_PAYLOAD_DAMAGED } from "../../rdb/format";
 import { Field } from "../../rdb/module/field";

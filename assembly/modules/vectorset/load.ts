@@ -1,5 +1,5 @@
 // Reads the RDB form of a vector set (save.ts).
-import { REFUSED_OUT_OF_MEMORY } from "../../abi";
+import { REFUSED_OUT_OF_MEMORY } from "../../status";
 import { Column } from "../../columns/column";
 import { idOf } from "../../columns/ids";
 import { NO_ID } from "../../columns/rows";

@@ -1,5 +1,5 @@
 // The vector set (set.ts) as a kind of the extended type. As in Redis, COPY refuses it.
-import { REFUSED_OUT_OF_MEMORY } from "../../abi";
+import { REFUSED_OUT_OF_MEMORY } from "../../status";
 import { DIGEST_BYTES, add, mix } from "../../base/digest";
 import { free } from "../../heap/heap";
 import { relocate } from "../../heap/sparse";

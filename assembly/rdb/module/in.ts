@@ -2,7 +2,7 @@
 // read, so the entry under construction (builder.ts) starts with an empty inline value.
 //
 //   state, initially zeros: | version u32 | field index u32 | the kind's cursor |
-import { REFUSED_OUT_OF_MEMORY, REFUSED_WITH_TEXT } from "../../abi";
+import { REFUSED_OUT_OF_MEMORY, REFUSED_WITH_TEXT } from "../../status";
 import { Extended, VERSION_MASK, kindAt, kindOfModule } from "../../kinds/extended";
 import { isInlineValue } from "../../kinds/kind";
 import { Entry } from "../../table/entry";

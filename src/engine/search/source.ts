@@ -4,6 +4,7 @@
 //
 // A slot that is being imported has no keys in database 0, and is read from the importing database.
 import * as abi from "../../../assembly/abi.ts";
+import * as codes from "../../../assembly/status.ts";
 import { OUT_OF_MEMORY, ReplyError } from "../../resp/errors.ts";
 import type { Memory } from "../memory.ts";
 import { resultText } from "./hits.ts";
@@ -269,7 +270,7 @@ function countMatches(memory: Memory, entry: number, path: string): number | und
   const count = withText(memory, path, (ptr) => memory.wasm.sourceMatch(entry, ptr, path.length));
   if (count >= 0) return count;
   if (count === abi.SOURCE_INVALID_PATH) return undefined;
-  if (count === abi.REFUSED_OUT_OF_MEMORY) throw OUT_OF_MEMORY;
+  if (count === codes.REFUSED_OUT_OF_MEMORY) throw OUT_OF_MEMORY;
   throw new DocumentLimitError(resultText(memory));
 }
 

@@ -1,5 +1,6 @@
 // The time series of the selected database. Methods that allocate throw OUT_OF_MEMORY before they change anything.
-import { LOOKUP_NO_TOUCH, REFUSED_WITH_TEXT } from "../../../assembly/abi.ts";
+import { LOOKUP_NO_TOUCH } from "../../../assembly/abi.ts";
+import { REFUSED_WITH_TEXT } from "../../../assembly/status.ts";
 import { byteText, bytesOf } from "../../base/byte-text.ts";
 import { OUT_OF_MEMORY, ReplyError } from "../../resp/errors.ts";
 import type { Slice } from "../../resp/reply.ts";

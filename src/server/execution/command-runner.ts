@@ -4,12 +4,8 @@ import {
   AHEAD_COMMAND,
   AHEAD_WRITE_KIND,
   LARGEST_STRING,
-  LEFT_TO_HANDLER,
   NO_SLOT,
   READ_ONLY,
-  RECORDED,
-  REFUSED_OUT_OF_MEMORY,
-  REPLY_BY_REFERENCE,
   STATE_ARGC,
   STATE_DB,
   STATE_EVENT_COUNT,
@@ -28,6 +24,12 @@ import {
   WRITE_CHANGES,
   WRITE_NONE,
 } from "../../../assembly/abi.ts";
+import {
+  LEFT_TO_HANDLER,
+  RECORDED,
+  REFUSED_OUT_OF_MEMORY,
+  REPLY_BY_REFERENCE,
+} from "../../../assembly/status.ts";
 import { flagBit } from "../../commands/flags.ts";
 import { replyErrorOf } from "../../commands/long-arguments.ts";
 import { engineRefusal, wrongArity } from "../../commands/refusal.ts";

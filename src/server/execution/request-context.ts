@@ -1,5 +1,5 @@
 // The Context of command handlers. A node has one instance and reuses it for every request.
-import { RECORDED } from "../../../assembly/abi.ts";
+import { RECORDED } from "../../../assembly/status.ts";
 import type { Context, Server } from "../../commands/context.ts";
 import type { EngineCommand } from "../../engine/exports.ts";
 import { InnerRequests, type Word } from "../../engine/inner.ts";

@@ -1,6 +1,6 @@
 // The internal client that replays the master's stream or the AOF. It skips admission and gets no replies. A
 // command that is unknown or fails stops the replay, because the data would diverge from its origin's.
-import { UNSUPPORTED_SUFFIX } from "../../../assembly/abi.ts";
+import { UNSUPPORTED_SUFFIX } from "../../../assembly/status.ts";
 import { toUnicode } from "../../base/byte-text.ts";
 import type { Args } from "../../engine/args.ts";
 import type { Connection } from "../../io/sockets.ts";

@@ -63,7 +63,10 @@ async function sentencesOfAll(servers: readonly Server[], sentinel: Server): Pro
 let ours: ReadonlySet<string>;
 
 beforeAll(async () => {
-  ours = await sentencesOfAll([await startSlotmesh(scope, FLAGS)], await startSentinel(scope, "slotmesh", []));
+  ours = await sentencesOfAll(
+    [await startSlotmesh(scope, FLAGS)],
+    await startSentinel(scope, "slotmesh", []),
+  );
 });
 
 async function expectNoSharedSentence(server: Server, program?: string): Promise<void> {

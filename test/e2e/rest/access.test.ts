@@ -59,7 +59,9 @@ test("the server enforces the user's rules, also in scripts, transactions and st
   const app = await addUser("app", "~app:* &app:* +get +set +eval +multi +exec +subscribe");
   expect(await app.must("SET", "app:k", "v")).toBe("OK");
   expect(await app.errorOf("GET", "other")).toContain("NOPERM");
-  expect(await app.errorOf("EVAL", "return redis.call('GET', 'other')", 0)).toContain("No permissions to access a key");
+  expect(await app.errorOf("EVAL", "return redis.call('GET', 'other')", 0)).toContain(
+    "No permissions to access a key",
+  );
   expect((await app.post("/multi-exec", [["GET", "other"]])).body).toEqual({
     error: expect.stringMatching(/^EXECABORT.*NOPERM/),
   });

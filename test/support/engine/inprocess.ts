@@ -2,6 +2,7 @@
 // call returns the parsed reply and the commands that would be propagated to replicas.
 import { RDB_VERSION_NEWEST } from "../../../assembly/rdb/format.ts";
 import * as abi from "../../../assembly/abi.ts";
+import * as codes from "../../../assembly/status.ts";
 import type { Client, Context, Server } from "../../../src/commands/context.ts";
 import { commandTable } from "../../../src/commands/families.ts";
 import { engineRefusal } from "../../../src/commands/refusal.ts";
@@ -154,19 +155,19 @@ export class InProcess {
     if (run === undefined) throw new Error("a container command was called without a subcommand");
     if (typeof run === "function") return this.#handle(run);
     const status = bindCommand(memory.wasm, run)();
-    const outcome = status === abi.REPLY_BY_REFERENCE ? memory.wasm.replyResult() : status;
-    if (outcome === abi.LEFT_TO_HANDLER) {
+    const outcome = status === codes.REPLY_BY_REFERENCE ? memory.wasm.replyResult() : status;
+    if (outcome === codes.LEFT_TO_HANDLER) {
       this.fallbackCount++;
       return this.#handle(command.blockingHandler ?? (command.run as Handler));
     }
     if (outcome < 0) throw engineRefusal(commandTable, id, outcome, memory, this.#args);
-    if (outcome < abi.RECORDED) return outcome;
+    if (outcome < codes.RECORDED) return outcome;
     this.#isRewritten = true;
     this.#settleExpired();
     eachRecord(memory, (parts) => {
       this.#records.push(parts.map((part) => Buffer.from(memory.copy(part)).toString("latin1")));
     });
-    return outcome - abi.RECORDED;
+    return outcome - codes.RECORDED;
   }
 
   #handle(run: Handler): number {

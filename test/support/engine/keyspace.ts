@@ -1,6 +1,7 @@
 // Test harness for the WebAssembly engine. It runs engine commands directly, without a server, and returns
 // the raw replies.
 import * as abi from "../../../assembly/abi.ts";
+import * as codes from "../../../assembly/status.ts";
 import { ReplyArena } from "../../../src/engine/arena.ts";
 import { Args } from "../../../src/engine/args.ts";
 import { bindCommand, engine, type EngineName } from "../../../src/engine/exports.ts";
@@ -63,7 +64,7 @@ export class Keyspace {
     this.request(name, ...args);
     this.arena.reset();
     const status = bindCommand(this.memory.wasm, engine[name])();
-    const result = status === abi.REPLY_BY_REFERENCE ? this.memory.wasm.replyResult() : status;
+    const result = status === codes.REPLY_BY_REFERENCE ? this.memory.wasm.replyResult() : status;
     if (result < 0) return result;
     return Buffer.from(this.arena.written()).toString("latin1");
   }

@@ -1,6 +1,7 @@
 // Tests the engine's hash commands against a Map model, in the listpack and hashtable encodings.
 import { expect, test } from "bun:test";
 import * as abi from "../../../assembly/abi.ts";
+import * as codes from "../../../assembly/status.ts";
 import { MEMORY_CEILING } from "../../../src/engine/ceiling.ts";
 import { OUT_OF_MEMORY } from "../../../src/resp/errors.ts";
 import { Keyspace } from "../../support/engine/keyspace.ts";
@@ -58,7 +59,7 @@ function run(space: Keyspace, ...[name, ...args]: Parameters<Keyspace["run"]>): 
     return space.run(name, ...args);
   } catch (error) {
     if (error !== OUT_OF_MEMORY) throw error;
-    return abi.REFUSED_OUT_OF_MEMORY;
+    return codes.REFUSED_OUT_OF_MEMORY;
   }
 }
 
@@ -73,7 +74,7 @@ function change(space: Keyspace, random: Random, model: Model): boolean {
   );
   if (random.chance(0.35)) {
     const reply = run(space, "hdel", key, ...fields);
-    if (reply === abi.REFUSED_OUT_OF_MEMORY) return false;
+    if (reply === codes.REFUSED_OUT_OF_MEMORY) return false;
     const hash = model.get(key);
     let removed = 0;
     for (const field of fields) removed += hash?.delete(field) === true ? 1 : 0;
@@ -83,7 +84,7 @@ function change(space: Keyspace, random: Random, model: Model): boolean {
   }
   const pairs = fields.map((field) => [field, someValue(random)] as const);
   const reply = run(space, "hset", key, ...pairs.flat());
-  if (reply === abi.REFUSED_OUT_OF_MEMORY) return false;
+  if (reply === codes.REFUSED_OUT_OF_MEMORY) return false;
   const hash = model.get(key) ?? new Map<string, string>();
   model.set(key, hash);
   const before = hash.size;
@@ -166,6 +167,6 @@ test.each([
 test("HRANDFIELD fails immediately if the count is too large for any reply", () => {
   const space = createKeyspace(3, [128, 64]);
   space.must("hset", "h", "f", "v");
-  expect(space.run("hrandfield", "h", "-9223372036854775807")).toBe(abi.REFUSED_OUT_OF_MEMORY);
+  expect(space.run("hrandfield", "h", "-9223372036854775807")).toBe(codes.REFUSED_OUT_OF_MEMORY);
   expect(space.run("hrandfield", "h", "9223372036854775807")).toBe("*1\r\n$1\r\nf\r\n");
 });

@@ -2,6 +2,7 @@
 // compressed nodes.
 import { expect, test } from "bun:test";
 import * as abi from "../../../assembly/abi.ts";
+import * as codes from "../../../assembly/status.ts";
 import type { EngineName } from "../../../src/engine/exports.ts";
 import { OUT_OF_MEMORY } from "../../../src/resp/errors.ts";
 import { bytesOf, Keyspace } from "../../support/engine/keyspace.ts";
@@ -94,9 +95,9 @@ function lindex(list: string[], index: number): Outcome {
 }
 
 function lset(list: string[], index: number, element: string): Outcome {
-  if (list.length === 0) return ["lset", ["k", index, element], abi.REFUSED_NO_SUCH_KEY];
+  if (list.length === 0) return ["lset", ["k", index, element], codes.REFUSED_NO_SUCH_KEY];
   const at = index < 0 ? index + list.length : index;
-  if (at < 0 || at >= list.length) return ["lset", ["k", index, element], abi.REFUSED_INDEX];
+  if (at < 0 || at >= list.length) return ["lset", ["k", index, element], codes.REFUSED_INDEX];
   list[at] = element;
   return ["lset", ["k", index, element], "+OK\r\n"];
 }
@@ -186,7 +187,7 @@ test("a command that runs out of memory fails and leaves the list unchanged", as
       const left = [...list];
       const [name, args, expected] = randomCommand(random, left, list.length < 15_000);
       const got = tryRun(space, name, args);
-      if (got === abi.REFUSED_OUT_OF_MEMORY) refused++;
+      if (got === codes.REFUSED_OUT_OF_MEMORY) refused++;
       else if (got === expected) list = left;
       else throw new Error(`${name} ${args.join(" ").slice(0, 200)}: got ${got}, expected ${expected}`);
       if (i % 1000 === 999) fillMemory(space, i);
@@ -205,7 +206,7 @@ function tryRun(space: Keyspace, name: EngineName, args: readonly (string | numb
   } catch (error) {
     // The request's arguments did not fit in memory.
     if (error !== OUT_OF_MEMORY) throw error;
-    return abi.REFUSED_OUT_OF_MEMORY;
+    return codes.REFUSED_OUT_OF_MEMORY;
   }
 }
 

@@ -1,7 +1,8 @@
 // Tests the WebAssembly engine at its memory limit: a command that does not fit must fail without changing
 // anything.
 import { expect, test } from "bun:test";
-import { PAGE_BYTES, REFUSED_OUT_OF_MEMORY } from "../../../assembly/abi.ts";
+import { PAGE_BYTES } from "../../../assembly/abi.ts";
+import { REFUSED_OUT_OF_MEMORY } from "../../../assembly/status.ts";
 import { OUT_OF_MEMORY } from "../../../src/resp/errors.ts";
 import { bytesOf, Keyspace } from "../../support/engine/keyspace.ts";
 import { seeded, type Random } from "../../support/random.ts";

@@ -2,6 +2,7 @@
 // of large sets, and memory leaks.
 import { expect, test } from "bun:test";
 import * as abi from "../../../assembly/abi.ts";
+import * as codes from "../../../assembly/status.ts";
 import { OUT_OF_MEMORY } from "../../../src/resp/errors.ts";
 import { type Random, seeded } from "../../support/random.ts";
 import { bytesOf, Keyspace } from "../../support/engine/keyspace.ts";
@@ -159,13 +160,13 @@ test("at the memory limit, a set command fails before it changes anything", asyn
         return space.run(...request);
       } catch (error) {
         if (error !== OUT_OF_MEMORY) throw error;
-        return abi.REFUSED_OUT_OF_MEMORY;
+        return codes.REFUSED_OUT_OF_MEMORY;
       }
     };
     /** Updates the model if the command succeeded, and otherwise counts an out-of-memory failure. */
     const recordResult = (reply: string | number, updateModel: () => void): void => {
       if (typeof reply === "string") return updateModel();
-      expect(reply).toBe(abi.REFUSED_OUT_OF_MEMORY);
+      expect(reply).toBe(codes.REFUSED_OUT_OF_MEMORY);
       refused++;
     };
     const long = "x".repeat(2000);

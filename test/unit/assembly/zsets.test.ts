@@ -2,6 +2,7 @@
 // test/conformance/types/sortedsets.test.ts compares small sorted sets and all replies with redis-server.
 import { expect, test } from "bun:test";
 import * as abi from "../../../assembly/abi.ts";
+import * as codes from "../../../assembly/status.ts";
 import { bindCommand, engine } from "../../../src/engine/exports.ts";
 import { Keyspace } from "../../support/engine/keyspace.ts";
 import { type Random, seeded } from "../../support/random.ts";
@@ -107,14 +108,14 @@ test("a sorted set command that runs out of memory fails atomically", () =>
       }
       space.arena.reset();
       const result = bindCommand(space.memory.wasm, engine.zadd)();
-      if (result === abi.REFUSED_OUT_OF_MEMORY) refused++;
+      if (result === codes.REFUSED_OUT_OF_MEMORY) refused++;
       else for (const [member, score] of added) model.set(member, score);
     }
     expect(refused).toBe(100);
     limit(space.memory.bytes.length + 131_072); // space for the next request
     const stored = (command: "zunionstore" | "zinterstore" | "zdiffstore"): string | number =>
       space.run(command, "d", "1", "z");
-    expect([integer(model.size), abi.REFUSED_OUT_OF_MEMORY]).toContain(stored("zunionstore"));
+    expect([integer(model.size), codes.REFUSED_OUT_OF_MEMORY]).toContain(stored("zunionstore"));
     limit(2 ** 30);
     expect(space.run("zcard", "z")).toBe(integer(model.size));
     for (const [member, score] of model) {

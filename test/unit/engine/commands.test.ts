@@ -2,6 +2,7 @@
 // commands with redis-server.
 import { expect, test } from "bun:test";
 import * as abi from "../../../assembly/abi.ts";
+import * as codes from "../../../assembly/status.ts";
 import type { EngineName } from "../../../src/engine/exports.ts";
 import { bytesOf, Keyspace } from "../../support/engine/keyspace.ts";
 
@@ -30,14 +31,14 @@ const scripts: readonly (readonly [title: string, steps: readonly Step[]])[] = [
       ["incr", ["n"], ":1\r\n"],
       ["decrby", ["n", "3"], ":-2\r\n"],
       ["set", ["n", MAX], "+OK\r\n"],
-      ["incr", ["n"], abi.REFUSED_OVERFLOW],
+      ["incr", ["n"], codes.REFUSED_OVERFLOW],
       ["incrby", ["n", `-${MAX}`], ":0\r\n"],
-      ["decrby", ["n", "-9223372036854775808"], abi.REFUSED_DECREMENT_OVERFLOW],
-      ["incrby", ["n", "1.0"], abi.REFUSED_NOT_INTEGER],
+      ["decrby", ["n", "-9223372036854775808"], codes.REFUSED_DECREMENT_OVERFLOW],
+      ["incrby", ["n", "1.0"], codes.REFUSED_NOT_INTEGER],
       ["incrby", ["n", "-9223372036854775808"], ":-9223372036854775808\r\n"],
-      ["decr", ["n"], abi.REFUSED_OVERFLOW],
+      ["decr", ["n"], codes.REFUSED_OVERFLOW],
       ["set", ["s", "x"], "+OK\r\n"],
-      ["incr", ["s"], abi.REFUSED_NOT_INTEGER],
+      ["incr", ["s"], codes.REFUSED_NOT_INTEGER],
     ],
   ],
   [
@@ -47,8 +48,8 @@ const scripts: readonly (readonly [title: string, steps: readonly Step[]])[] = [
       ["exists", ["s"], ":0\r\n"],
       ["setrange", ["s", "3", "abc"], ":6\r\n"],
       ["get", ["s"], bulk("\0\0\0abc")],
-      ["setrange", ["s", "-1", "x"], abi.REFUSED_OFFSET],
-      ["setrange", ["s", "536870911", "ab"], abi.REFUSED_STRING_TOO_LONG],
+      ["setrange", ["s", "-1", "x"], codes.REFUSED_OFFSET],
+      ["setrange", ["s", "536870911", "ab"], codes.REFUSED_STRING_TOO_LONG],
       ["setrange", ["s", "0", "xyz12345"], ":8\r\n"],
       ["getrange", ["s", "-3", "-2"], bulk("34")],
       ["getrange", ["s", "5", "2"], bulk("")],
@@ -65,7 +66,7 @@ const scripts: readonly (readonly [title: string, steps: readonly Step[]])[] = [
     [
       ["mset", ["a", "1", "b", "2", "a", "3"], "+OK\r\n"],
       ["mget", ["a", "b", "c"], `*3\r\n${bulk("3")}${bulk("2")}${NIL}`],
-      ["mset", ["a", "1", "b"], abi.REFUSED_ARITY],
+      ["mset", ["a", "1", "b"], codes.REFUSED_ARITY],
       ["msetnx", ["c", "1", "a", "9"], ":0\r\n"],
       ["msetnx", ["c", "1", "d", "9"], ":1\r\n"],
       ["exists", ["a", "a", "none"], ":2\r\n"],

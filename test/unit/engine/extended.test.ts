@@ -3,6 +3,7 @@
 import "../../support/debug-engine.ts";
 import { describe, expect, test } from "bun:test";
 import * as abi from "../../../assembly/abi.ts";
+import * as codes from "../../../assembly/status.ts";
 import { chooseEngine } from "../../../src/engine/binary.ts";
 import type { EngineName } from "../../../src/engine/exports.ts";
 import { Rdb } from "../../../src/engine/rdb.ts";
@@ -38,7 +39,7 @@ test("a command creates and changes a value, which is saved as a module's value"
   expect(space.run("type", "k")).toBe("+SampleLog\r\n");
   expect(dumpOf(space)).toEqual(payload(logForm(3.5, ["first", ""])));
   space.put("string", "text");
-  expect(space.run(LOG_APPEND, "string", "1", "line")).toBe(abi.REFUSED_WRONG_TYPE);
+  expect(space.run(LOG_APPEND, "string", "1", "line")).toBe(codes.REFUSED_WRONG_TYPE);
 });
 
 test("a read command replies with a line, with null, or with a refusal", () => {
@@ -48,13 +49,13 @@ test("a read command replies with a line, with null, or with a refusal", () => {
   expect(space.run(LOG_LINE, "k", "0")).toBe("$5\r\nfirst\r\n");
   for (const index of ["1", "-1", "4294967296"]) expect(space.run(LOG_LINE, "k", index)).toBe("$-1\r\n");
   expect(space.run(LOG_LINE, "missing", "0")).toBe("$-1\r\n");
-  expect(space.run(LOG_LINE, "k", "x")).toBe(abi.REFUSED_NOT_INTEGER);
-  expect(space.run(LOG_LINE, "string", "0")).toBe(abi.REFUSED_WRONG_TYPE);
+  expect(space.run(LOG_LINE, "k", "x")).toBe(codes.REFUSED_NOT_INTEGER);
+  expect(space.run(LOG_LINE, "string", "0")).toBe(codes.REFUSED_WRONG_TYPE);
 });
 
 test("a command that runs out of memory creates no key", () => {
   const space = new Keyspace(1, 6 * 2 ** 20);
-  expect(space.run(LOG_APPEND, "k", "1", "x".repeat(3 * 2 ** 20))).toBe(abi.REFUSED_OUT_OF_MEMORY);
+  expect(space.run(LOG_APPEND, "k", "1", "x".repeat(3 * 2 ** 20))).toBe(codes.REFUSED_OUT_OF_MEMORY);
   expect(space.names()).toEqual([]);
 });
 

@@ -1,6 +1,6 @@
 // JSON text at the end of the engine's memory, in the writer's smallest pieces, and above the size limit.
 import { expect, test } from "bun:test";
-import { REFUSED_WITH_TEXT } from "../../../assembly/abi.ts";
+import { REFUSED_WITH_TEXT } from "../../../assembly/status.ts";
 import { TextEngine } from "../../support/json/text.ts";
 
 const engine = new TextEngine();

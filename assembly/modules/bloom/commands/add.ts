@@ -1,5 +1,5 @@
 // BF.ADD, BF.MADD and BF.INSERT. Each allocates all that it may need before it sets the first bit.
-import { RECORDED, REFUSED_ARITY, REFUSED_OUT_OF_MEMORY } from "../../../abi";
+import { RECORDED, REFUSED_ARITY, REFUSED_OUT_OF_MEMORY } from "../../../status";
 import { recordOf } from "../../../kinds/extended";
 import { Args } from "../../../wire/args";
 import { NOT_OPEN, closeWithArray, openReply } from "../../../wire/deferred";

@@ -1,6 +1,6 @@
 // BF.SCANDUMP and BF.LOADCHUNK. The first chunk is the header (header.ts), and its iterator is 1. The other chunks
 // are pieces of the bitmaps, from the oldest. Their iterator is 1 plus the offset of their end in all bitmaps.
-import { REFUSED_OUT_OF_MEMORY } from "../../../abi";
+import { REFUSED_OUT_OF_MEMORY } from "../../../status";
 import { parse, parsedInteger } from "../../../base/integers";
 import { recordOf } from "../../../kinds/extended";
 import { Args } from "../../../wire/args";

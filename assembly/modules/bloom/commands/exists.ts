@@ -1,5 +1,5 @@
 // BF.EXISTS and BF.MEXISTS. As in RedisBloom, a key of another type contains no item, and is not an error.
-import { REFUSED_OUT_OF_MEMORY } from "../../../abi";
+import { REFUSED_OUT_OF_MEMORY } from "../../../status";
 import { recordOf } from "../../../kinds/extended";
 import { Args } from "../../../wire/args";
 import { BOOLEAN_BYTES, MAX_LINE_BYTES, Reply, replyArray, replyBoolean } from "../../../wire/reply";

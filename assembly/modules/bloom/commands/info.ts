@@ -1,5 +1,6 @@
 // BF.CARD, BF.INFO and BF.DEBUG.
-import { REFUSED_ARITY, REFUSED_OUT_OF_MEMORY, REFUSED_WRONG_TYPE, STATE_PROTOCOL } from "../../../abi";
+import { STATE_PROTOCOL } from "../../../abi";
+import { REFUSED_ARITY, REFUSED_OUT_OF_MEMORY, REFUSED_WRONG_TYPE } from "../../../status";
 import { renderRounded } from "../../../base/doubletext";
 import { render } from "../../../base/integers";
 import { recordOf } from "../../../kinds/extended";

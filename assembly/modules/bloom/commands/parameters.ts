@@ -1,10 +1,6 @@
 // The parameters of a new filter. They start as the `bf-` directives, and a command's options override them.
-import {
-  REFUSED_OUT_OF_MEMORY,
-  STATE_BLOOM_CAPACITY,
-  STATE_BLOOM_ERROR_RATE,
-  STATE_BLOOM_EXPANSION,
-} from "../../../abi";
+import { STATE_BLOOM_CAPACITY, STATE_BLOOM_ERROR_RATE, STATE_BLOOM_EXPANSION } from "../../../abi";
+import { REFUSED_OUT_OF_MEMORY } from "../../../status";
 import { parseDouble, parsedDouble } from "../../../base/double";
 import { parse, parsedInteger } from "../../../base/integers";
 import { Args } from "../../../wire/args";

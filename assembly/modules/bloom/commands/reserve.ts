@@ -1,5 +1,5 @@
 // BF.RESERVE.
-import { RECORDED, REFUSED_ARITY, REFUSED_OUT_OF_MEMORY, REFUSED_WRONG_TYPE } from "../../../abi";
+import { RECORDED, REFUSED_ARITY, REFUSED_OUT_OF_MEMORY, REFUSED_WRONG_TYPE } from "../../../status";
 import { recordOf } from "../../../kinds/extended";
 import { Args, isWord } from "../../../wire/args";
 import { refuse } from "../../../wire/refusal";

@@ -1,5 +1,5 @@
 // CMS.INCRBY, CMS.QUERY and CMS.INFO.
-import { REFUSED_ARITY, REFUSED_OUT_OF_MEMORY } from "../../../abi";
+import { REFUSED_ARITY, REFUSED_OUT_OF_MEMORY } from "../../../status";
 import { parse, parsedInteger } from "../../../base/integers";
 import { recordOf } from "../../../kinds/extended";
 import { Args } from "../../../wire/args";

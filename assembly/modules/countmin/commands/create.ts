@@ -1,5 +1,5 @@
 // CMS.INITBYDIM and CMS.INITBYPROB.
-import { REFUSED_OUT_OF_MEMORY } from "../../../abi";
+import { REFUSED_OUT_OF_MEMORY } from "../../../status";
 import { parseDouble, parsedDouble } from "../../../base/double";
 import { parse, parsedInteger } from "../../../base/integers";
 import { recordOf } from "../../../kinds/extended";

@@ -1,5 +1,5 @@
 // Checks that a key contains a count-min sketch.
-import { REFUSED_WRONG_TYPE } from "../../../abi";
+import { REFUSED_WRONG_TYPE } from "../../../status";
 import { refuse } from "../../../wire/refusal";
 import { COUNT_MIN } from "../value";
 

@@ -1,5 +1,5 @@
 // CMS.MERGE, which replaces the destination's counters with a weighted sum. The destination may be a source too.
-import { REFUSED_OUT_OF_MEMORY } from "../../../abi";
+import { REFUSED_OUT_OF_MEMORY } from "../../../status";
 import { slotOf } from "../../../base/crc16";
 import { parse, parsedInteger } from "../../../base/integers";
 import { Scratch } from "../../../heap/scratch";

@@ -1,5 +1,6 @@
 // CF.ADD, CF.ADDNX, CF.INSERT and CF.INSERTNX.
-import { RECORDED, REFUSED_ARITY, REFUSED_OUT_OF_MEMORY, STATE_CUCKOO_MAX_EXPANSIONS } from "../../../abi";
+import { STATE_CUCKOO_MAX_EXPANSIONS } from "../../../abi";
+import { RECORDED, REFUSED_ARITY, REFUSED_OUT_OF_MEMORY } from "../../../status";
 import { parse, parsedInteger } from "../../../base/integers";
 import { isReplayed } from "../../../base/replay";
 import { recordOf } from "../../../kinds/extended";

@@ -1,6 +1,6 @@
 // CF.SCANDUMP and CF.LOADCHUNK. The first chunk is the header (header.ts), and its iterator is 1. The other chunks
 // are pieces of the sub-filters, from the oldest. Their iterator is 1 plus the offset of their end in all sub-filters.
-import { REFUSED_OUT_OF_MEMORY } from "../../../abi";
+import { REFUSED_OUT_OF_MEMORY } from "../../../status";
 import { parse, parsedInteger } from "../../../base/integers";
 import { recordOf } from "../../../kinds/extended";
 import { Args } from "../../../wire/args";

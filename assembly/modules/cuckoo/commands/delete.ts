@@ -1,5 +1,5 @@
 // CF.DEL and CF.COMPACT.
-import { REFUSED_ARITY, REFUSED_OUT_OF_MEMORY } from "../../../abi";
+import { REFUSED_ARITY, REFUSED_OUT_OF_MEMORY } from "../../../status";
 import { recordOf } from "../../../kinds/extended";
 import { Args } from "../../../wire/args";
 import { refuse } from "../../../wire/refusal";

@@ -1,5 +1,5 @@
 // CF.EXISTS, CF.MEXISTS and CF.COUNT. As in RedisBloom, a key of another type contains no item, and is not an error.
-import { REFUSED_OUT_OF_MEMORY } from "../../../abi";
+import { REFUSED_OUT_OF_MEMORY } from "../../../status";
 import { recordOf } from "../../../kinds/extended";
 import { Args } from "../../../wire/args";
 import {

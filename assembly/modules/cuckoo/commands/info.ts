@@ -1,5 +1,5 @@
 // CF.INFO and CF.DEBUG.
-import { REFUSED_ARITY, REFUSED_OUT_OF_MEMORY } from "../../../abi";
+import { REFUSED_ARITY, REFUSED_OUT_OF_MEMORY } from "../../../status";
 import { renderUnsigned } from "../../../base/integers";
 import { recordOf } from "../../../kinds/extended";
 import { Args } from "../../../wire/args";

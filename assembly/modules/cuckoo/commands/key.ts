@@ -1,5 +1,5 @@
 // The cuckoo filter of the current request, whose key is argument 1.
-import { REFUSED_WRONG_TYPE } from "../../../abi";
+import { REFUSED_WRONG_TYPE } from "../../../status";
 import { Args } from "../../../wire/args";
 import { refuse } from "../../../wire/refusal";
 import { hashOf } from "../filter";

@@ -1,11 +1,11 @@
 // The parameters of a new filter. They start as the `cf-` directives, and a command's options override them.
 import {
-  REFUSED_OUT_OF_MEMORY,
   STATE_CUCKOO_BUCKET_SIZE,
   STATE_CUCKOO_CAPACITY,
   STATE_CUCKOO_EXPANSION,
   STATE_CUCKOO_MAX_ITERATIONS,
 } from "../../../abi";
+import { REFUSED_OUT_OF_MEMORY } from "../../../status";
 import { isReplayed } from "../../../base/replay";
 import { recordCreation } from "../../request";
 import { Filter } from "../filter";

@@ -1,5 +1,5 @@
 // CF.RESERVE.
-import { RECORDED, REFUSED_ARITY, REFUSED_OUT_OF_MEMORY } from "../../../abi";
+import { RECORDED, REFUSED_ARITY, REFUSED_OUT_OF_MEMORY } from "../../../status";
 import { parse, parsedInteger } from "../../../base/integers";
 import { recordOf } from "../../../kinds/extended";
 import { Args, isWord } from "../../../wire/args";

@@ -2,7 +2,7 @@
 // write count as corrupt: indefinite lengths, byte strings, keys that are not text, NaN and the infinities.
 //
 //   item  | major type, 3 bits | info, 5 bits | big-endian argument, if `info` is 24 to 27 | content |
-import { REFUSED_OUT_OF_MEMORY } from "../../../abi";
+import { REFUSED_OUT_OF_MEMORY } from "../../../status";
 import { isUtf8 } from "../../../base/utf8";
 import { RDB_PAYLOAD_DAMAGED } from "../../../rdb/format";
 import { MAX_DEPTH, MAX_TEXT_BYTES, refuseDepth, refuseSize } from "../limits";

@@ -4,9 +4,8 @@ import {
   EVENT_JSON_ARRINSERT,
   EVENT_JSON_ARRPOP,
   EVENT_JSON_ARRTRIM,
-  REFUSED_ARITY,
-  REFUSED_OUT_OF_MEMORY,
 } from "../../../abi";
+import { REFUSED_ARITY, REFUSED_OUT_OF_MEMORY } from "../../../status";
 import { parsedInteger } from "../../../base/integers";
 import { isReplayed } from "../../../base/replay";
 import { Args, isWord } from "../../../wire/args";

@@ -1,5 +1,5 @@
 // JSON.GET and JSON.MGET.
-import { REFUSED_ARITY, REFUSED_OUT_OF_MEMORY } from "../../../abi";
+import { REFUSED_ARITY, REFUSED_OUT_OF_MEMORY } from "../../../status";
 import { isUtf8 } from "../../../base/utf8";
 import { Scratch } from "../../../heap/scratch";
 import { Args, isWord } from "../../../wire/args";

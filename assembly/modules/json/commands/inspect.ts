@@ -1,6 +1,6 @@
 // The commands that describe values: JSON.TYPE, STRLEN, ARRLEN, OBJLEN, OBJKEYS, ARRINDEX, RESP and DEBUG. They
 // differ in how they treat a missing key, and a legacy path without a suitable match.
-import { REFUSED_ARITY, REFUSED_OUT_OF_MEMORY } from "../../../abi";
+import { REFUSED_ARITY, REFUSED_OUT_OF_MEMORY } from "../../../status";
 import { parsedInteger } from "../../../base/integers";
 import { Args, isWord } from "../../../wire/args";
 import { refuse } from "../../../wire/refusal";

@@ -3,7 +3,7 @@
 // path gets a single value or an error.
 //
 // The functions and their callbacks return 0 or a refusal. A `slot` is the offset of a value's cell in its document.
-import { REFUSED_OUT_OF_MEMORY } from "../../../abi";
+import { REFUSED_OUT_OF_MEMORY } from "../../../status";
 import { MAX_LINE_BYTES, Reply, replyArray, replyNull } from "../../../wire/reply";
 import { Budget } from "../budget";
 import { findFirstValue, findLocations, findValues } from "../path/evaluate";

@@ -1,6 +1,7 @@
 // JSON.MSET. As in RedisJSON, it first evaluates all paths on the unchanged keys, and then applies the triples in
 // order. So a path does not see what an earlier triple adds, and a match that an earlier triple removes is skipped.
-import { EVENT_JSON_MSET, EVENT_NEW, REFUSED_ARITY, REFUSED_OUT_OF_MEMORY } from "../../../abi";
+import { EVENT_JSON_MSET, EVENT_NEW } from "../../../abi";
+import { REFUSED_ARITY, REFUSED_OUT_OF_MEMORY } from "../../../status";
 import { Scratch } from "../../../heap/scratch";
 import { deleteKey } from "../../../keyspace/access";
 import { Events } from "../../../keyspace/events";

@@ -2,12 +2,8 @@
 //
 // RedisJSON has separate code for an array whose numbers are all of one kind. Its results are kept, so that a replica
 // agrees with such a master: among integers the range extends to 2^64 - 1, and among floats the error text differs.
-import {
-  EVENT_JSON_NUMINCRBY,
-  EVENT_JSON_NUMMULTBY,
-  EVENT_JSON_NUMPOWBY,
-  REFUSED_OUT_OF_MEMORY,
-} from "../../../abi";
+import { EVENT_JSON_NUMINCRBY, EVENT_JSON_NUMMULTBY, EVENT_JSON_NUMPOWBY } from "../../../abi";
+import { REFUSED_OUT_OF_MEMORY } from "../../../status";
 import { refuse } from "../../../wire/refusal";
 import { Budget } from "../budget";
 import { setValue } from "../edit/values";

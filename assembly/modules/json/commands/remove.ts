@@ -1,5 +1,6 @@
 // JSON.DEL and JSON.CLEAR.
-import { EVENT_JSON_CLEAR, EVENT_JSON_DEL, REFUSED_ARITY } from "../../../abi";
+import { EVENT_JSON_CLEAR, EVENT_JSON_DEL } from "../../../abi";
+import { REFUSED_ARITY } from "../../../status";
 import { deleteKey } from "../../../keyspace/access";
 import { Args } from "../../../wire/args";
 import { replyInteger } from "../../../wire/reply";

@@ -1,6 +1,6 @@
 // Replies with JSON values as RESP types, for JSON.RESP and for the formats EXPAND and EXPAND1. The functions
 // that return an i32 return 0 or a refusal. The others need room for one line.
-import { REFUSED_OUT_OF_MEMORY } from "../../../abi";
+import { REFUSED_OUT_OF_MEMORY } from "../../../status";
 import { Args } from "../../../wire/args";
 import {
   MAX_LINE_BYTES,

@@ -1,6 +1,7 @@
 // The state of the running JSON command, and the frame that every command runs in. The frame makes the command
 // atomic: it undoes the edits and the reply of a command that fails, and reports the change of one that succeeds.
-import { REFUSED_OUT_OF_MEMORY, STATE_PROTOCOL } from "../../../abi";
+import { STATE_PROTOCOL } from "../../../abi";
+import { REFUSED_OUT_OF_MEMORY } from "../../../status";
 import { slotOf } from "../../../base/crc16";
 import { parse } from "../../../base/integers";
 import { Events } from "../../../keyspace/events";

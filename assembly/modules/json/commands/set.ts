@@ -1,5 +1,6 @@
 // JSON.SET and JSON.MERGE.
-import { EVENT_JSON_MERGE, EVENT_JSON_SET, REFUSED_ARITY, REFUSED_SYNTAX } from "../../../abi";
+import { EVENT_JSON_MERGE, EVENT_JSON_SET } from "../../../abi";
+import { REFUSED_ARITY, REFUSED_SYNTAX } from "../../../status";
 import { Args, isWord } from "../../../wire/args";
 import { Cause, refuse } from "../../../wire/refusal";
 import { replyNull, replyOk } from "../../../wire/reply";

@@ -1,6 +1,7 @@
 // The ways in which JSON.SET, MSET and MERGE store a value: as a new key, as the root, in place of the matches, or
 // as a new member. The functions that return an i32 return 0 or a refusal, and count their changes in the request.
-import { REFUSED_OUT_OF_MEMORY, STATE_DB } from "../../../abi";
+import { STATE_DB } from "../../../abi";
+import { REFUSED_OUT_OF_MEMORY } from "../../../status";
 import { placeIn } from "../../../keyspace/access";
 import { dispose } from "../../../keyspace/lazyfree";
 import { recordOf } from "../../../kinds/extended";

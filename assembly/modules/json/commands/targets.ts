@@ -3,7 +3,7 @@
 // In "edit order", no change invalidates the index of a later target. Paths are compared step by step: names come
 // first, by their bytes, and then indexes from the highest. A value precedes the containers around it. The order is
 // visible, because a deletion reorders members. It is RedisJSON's, which treats a name of digits as an index.
-import { REFUSED_OUT_OF_MEMORY } from "../../../abi";
+import { REFUSED_OUT_OF_MEMORY } from "../../../status";
 import { compare } from "../../../base/bytes";
 import { mergeSort } from "../../../base/sort";
 import { Scratch } from "../../../heap/scratch";

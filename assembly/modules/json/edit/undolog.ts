@@ -8,7 +8,7 @@
 // An entry ends with its header, so that the undo log can be read backwards:
 //
 //   | saved bytes | document u32 | target u32 | length u32 | kind u32 |
-import { REFUSED_OUT_OF_MEMORY } from "../../../abi";
+import { REFUSED_OUT_OF_MEMORY } from "../../../status";
 import { Bytes } from "../../../base/bytes";
 import { Scratch } from "../../../heap/scratch";
 import { Budget } from "../budget";

@@ -3,7 +3,7 @@
 //
 // `slot` is the offset of the edited value's cell in the document's block (tree/document.ts), and `depth` is the
 // number of containers around it. A new value is a cell of another document, `source`.
-import { REFUSED_OUT_OF_MEMORY } from "../../../abi";
+import { REFUSED_OUT_OF_MEMORY } from "../../../status";
 import { Bytes } from "../../../base/bytes";
 import { Budget } from "../budget";
 import { MAX_DEPTH, MAX_TEXT_BYTES, refuseDepth, refuseSize } from "../limits";

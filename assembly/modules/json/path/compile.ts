@@ -6,7 +6,7 @@
 //   filter     condition (("&&" | "||") condition)*
 //   condition  "(" filter ")"  |  operand (("==" | "!=" | "<" | "<=" | ">" | ">=" | "=~") operand)?
 //   operand    ("@" | "$") (name | "*")? segment*  |  literal
-import { REFUSED_OUT_OF_MEMORY } from "../../../abi";
+import { REFUSED_OUT_OF_MEMORY } from "../../../status";
 import { isReplayed } from "../../../base/replay";
 import { Cause, refuse } from "../../../wire/refusal";
 import { Char } from "../characters";

@@ -1,7 +1,7 @@
 // Evaluates a compiled path on a document. Each `find` function returns 0 or a refusal, and replaces the previous
 // `Matches`. The matches are in RedisJSON's order, and a value can be matched several times. Locations stay valid
 // until `releasePaths`.
-import { REFUSED_OUT_OF_MEMORY } from "../../../abi";
+import { REFUSED_OUT_OF_MEMORY } from "../../../status";
 import { Budget } from "../budget";
 import { NO_CELL } from "../tree/cell";
 import { Document } from "../tree/document";

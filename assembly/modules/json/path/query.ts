@@ -3,7 +3,7 @@
 //
 // A `location` is NO_LOCATION if only values are wanted. The functions that select return 0 to continue, FOUND to
 // stop after the first match, or a refusal. The functions that test return 1 for true, 0 for false, or a refusal.
-import { REFUSED_OUT_OF_MEMORY } from "../../../abi";
+import { REFUSED_OUT_OF_MEMORY } from "../../../status";
 import { Cause, refuse } from "../../../wire/refusal";
 import { Budget, refuseWork } from "../budget";
 import { Cell, Cells, NO_CELL } from "../tree/cell";

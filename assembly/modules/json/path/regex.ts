@@ -5,7 +5,8 @@
 // pattern's position there is its slot in the host:
 //
 //   | size u32 | compileSteps u32 | length u32 | text |
-import { REFUSED_OUT_OF_MEMORY, REGEX_FAILED, REGEX_UNSUPPORTED } from "../../../abi";
+import { REGEX_FAILED, REGEX_UNSUPPORTED } from "../../../abi";
+import { REFUSED_OUT_OF_MEMORY } from "../../../status";
 import { Bytes, equal } from "../../../base/bytes";
 import { isReplayed } from "../../../base/replay";
 import { prepareRegex, testRegex } from "../../../env";

@@ -1,6 +1,6 @@
 // The state that the parser's functions share. Each function takes the address at which its token starts, pushes
 // the value on the Builder, and returns the address after the token. It returns FAILED after setting `status`.
-import { REFUSED_OUT_OF_MEMORY } from "../../../abi";
+import { REFUSED_OUT_OF_MEMORY } from "../../../status";
 import { Cause, Refusal } from "../../../wire/refusal";
 import { Char } from "../characters";
 import { Builder } from "../tree/builder";

@@ -1,6 +1,6 @@
 // Parses JSON text into a document. The accepted language, the error texts and their positions are those of
 // RedisJSON. See input.ts for the conventions.
-import { REFUSED_OUT_OF_MEMORY } from "../../../abi";
+import { REFUSED_OUT_OF_MEMORY } from "../../../status";
 import { isUtf8 } from "../../../base/utf8";
 import { Cause, refuse } from "../../../wire/refusal";
 import { Char } from "../characters";

@@ -6,7 +6,7 @@
 //
 // Commas and whitespace are added automatically. After the first failure, the methods write nothing, and `finish`
 // returns the refusal.
-import { REFUSED_OUT_OF_MEMORY } from "../../../abi";
+import { REFUSED_OUT_OF_MEMORY } from "../../../status";
 import { Bytes } from "../../../base/bytes";
 import { NOT_OPEN, closeWithBulk, openReply } from "../../../wire/deferred";
 import { Reply } from "../../../wire/reply";

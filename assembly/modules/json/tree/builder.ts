@@ -6,7 +6,7 @@
 //   Builder.closeObject(document, start);
 //
 // The functions that return a bool return false if out of memory.
-import { REFUSED_OUT_OF_MEMORY } from "../../../abi";
+import { REFUSED_OUT_OF_MEMORY } from "../../../status";
 import { Bytes } from "../../../base/bytes";
 import { Scratch } from "../../../heap/scratch";
 import { MAX_TEXT_BYTES, refuseSize } from "../limits";

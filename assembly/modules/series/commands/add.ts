@@ -1,15 +1,7 @@
 // TS.ADD, TS.MADD, TS.INCRBY, TS.DECRBY and TS.DEL. A command changes all series and their destinations, or none
 // (undolog.ts). If the key is missing, the command's handler creates the series and runs the command again.
-import {
-  EVENT_TS_ADD,
-  EVENT_TS_DECRBY,
-  EVENT_TS_DEL,
-  EVENT_TS_INCRBY,
-  LEFT_TO_HANDLER,
-  RECORDED,
-  REFUSED_ARITY,
-  REFUSED_OUT_OF_MEMORY,
-} from "../../../abi";
+import { EVENT_TS_ADD, EVENT_TS_DECRBY, EVENT_TS_DEL, EVENT_TS_INCRBY } from "../../../abi";
+import { LEFT_TO_HANDLER, RECORDED, REFUSED_ARITY, REFUSED_OUT_OF_MEMORY } from "../../../status";
 import { slotOf } from "../../../base/crc16";
 import { parseDouble, parsedDouble } from "../../../base/double";
 import { isReplayed } from "../../../base/replay";

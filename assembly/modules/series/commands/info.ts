@@ -1,5 +1,6 @@
 // TS.GET and TS.INFO.
-import { REFUSED_ARITY, REFUSED_OUT_OF_MEMORY, SERIES_FIELD_BYTES, STATE_PROTOCOL } from "../../../abi";
+import { SERIES_FIELD_BYTES, STATE_PROTOCOL } from "../../../abi";
+import { REFUSED_ARITY, REFUSED_OUT_OF_MEMORY } from "../../../status";
 import { sizeOf } from "../../../heap/heap";
 import { lookupRead } from "../../../keyspace/expiry";
 import { recordOf } from "../../../kinds/extended";

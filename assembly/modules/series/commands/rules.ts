@@ -1,6 +1,6 @@
 // Adds and removes a rule, for the handlers of TS.CREATERULE and TS.DELETERULE. `from` and `to` are the entries of
 // series. Both functions return 1 or a refusal.
-import { REFUSED_OUT_OF_MEMORY } from "../../../abi";
+import { REFUSED_OUT_OF_MEMORY } from "../../../status";
 import { isReplayed } from "../../../base/replay";
 import { recordOf } from "../../../kinds/extended";
 import { Cause, refuse } from "../../../wire/refusal";

@@ -1,5 +1,6 @@
 // Creates a series and changes its settings, for the handlers of TS.CREATE and TS.ALTER. They parse the options.
-import { REFUSED_OUT_OF_MEMORY, STATE_DB } from "../../../abi";
+import { STATE_DB } from "../../../abi";
+import { REFUSED_OUT_OF_MEMORY } from "../../../status";
 import { placeIn } from "../../../keyspace/access";
 import { dispose } from "../../../keyspace/lazyfree";
 import { recordOf } from "../../../kinds/extended";

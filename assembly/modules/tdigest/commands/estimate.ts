@@ -3,7 +3,7 @@
 // An estimate needs a compressed digest, and the moment of a compression affects all later estimates. A client's read
 // must not change the key, so it compresses a copy. RedisBloom compresses the stored digest instead. A master or an AOF
 // that records such a read has done the same, so a replayed estimate does too.
-import { REFUSED_OUT_OF_MEMORY } from "../../../abi";
+import { REFUSED_OUT_OF_MEMORY } from "../../../status";
 import { parseDouble, parsedDouble } from "../../../base/double";
 import { parse, parsedInteger } from "../../../base/integers";
 import { isReplayed } from "../../../base/replay";

@@ -1,5 +1,5 @@
 // TDIGEST.MIN, TDIGEST.MAX and TDIGEST.INFO, which never compress the digest.
-import { REFUSED_OUT_OF_MEMORY } from "../../../abi";
+import { REFUSED_OUT_OF_MEMORY } from "../../../status";
 import { recordOf } from "../../../kinds/extended";
 import { MAX_LINE_BYTES, Reply, replyInteger, replyMap, replyDouble, replySimple } from "../../../wire/reply";
 import { findForRead } from "../../request";

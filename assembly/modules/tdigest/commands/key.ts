@@ -1,5 +1,5 @@
 // The errors that all TDIGEST commands share.
-import { REFUSED_WRONG_TYPE } from "../../../abi";
+import { REFUSED_WRONG_TYPE } from "../../../status";
 import { Cause, Refusal } from "../../../wire/refusal";
 import { T_DIGEST } from "../value";
 

@@ -1,5 +1,5 @@
 // The checks that the TOPK commands share.
-import { REFUSED_WRONG_TYPE } from "../../../abi";
+import { REFUSED_WRONG_TYPE } from "../../../status";
 import { recordOf } from "../../../kinds/extended";
 import { Args } from "../../../wire/args";
 import { refuse } from "../../../wire/refusal";

@@ -1,5 +1,5 @@
 // TOPK.QUERY, TOPK.COUNT, TOPK.LIST and TOPK.INFO.
-import { REFUSED_ARITY, REFUSED_OUT_OF_MEMORY } from "../../../abi";
+import { REFUSED_ARITY, REFUSED_OUT_OF_MEMORY } from "../../../status";
 import { mergeSort } from "../../../base/sort";
 import { allocBuffer } from "../../../heap/buffers";
 import { free } from "../../../heap/heap";

@@ -1,5 +1,5 @@
 // TOPK.RESERVE, TOPK.ADD and TOPK.INCRBY.
-import { REFUSED_ARITY, REFUSED_OUT_OF_MEMORY } from "../../../abi";
+import { REFUSED_ARITY, REFUSED_OUT_OF_MEMORY } from "../../../status";
 import { parseDouble, parsedDouble } from "../../../base/double";
 import { parse, parsedInteger } from "../../../base/integers";
 import { free } from "../../../heap/heap";

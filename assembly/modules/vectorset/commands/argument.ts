@@ -1,7 +1,7 @@
 // Reads the arguments that the commands share, and converts the vector of a request to its stored form.
 //
 //   buffer: | the request's floats | the projected floats | the stored form |
-import { REFUSED_OUT_OF_MEMORY } from "../../../abi";
+import { REFUSED_OUT_OF_MEMORY } from "../../../status";
 import { parseDouble, parsedDouble } from "../../../base/double";
 import { parse, parsedInteger } from "../../../base/integers";
 import { Scratch } from "../../../heap/scratch";

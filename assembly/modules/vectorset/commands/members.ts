@@ -1,5 +1,5 @@
 // The commands that list names: VRANGE and VRANDMEMBER.
-import { REFUSED_ARITY, REFUSED_OUT_OF_MEMORY } from "../../../abi";
+import { REFUSED_ARITY, REFUSED_OUT_OF_MEMORY } from "../../../status";
 import { parse, parsedInteger } from "../../../base/integers";
 import { randomBelow } from "../../../base/random";
 import { Leaf } from "../../../tree/node";

@@ -1,5 +1,5 @@
 // The commands that describe a set or one element: VCARD, VDIM, VINFO, VISMEMBER, VGETATTR, VEMB and VLINKS.
-import { REFUSED_ARITY, REFUSED_OUT_OF_MEMORY } from "../../../abi";
+import { REFUSED_ARITY, REFUSED_OUT_OF_MEMORY } from "../../../status";
 import { NO_ID } from "../../../columns/rows";
 import { distanceBetween } from "../../../vector/metrics";
 import { NO_NODE } from "../../../vector/store";

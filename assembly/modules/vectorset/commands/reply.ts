@@ -1,5 +1,5 @@
 // The steps that the reading commands share.
-import { REFUSED_OUT_OF_MEMORY, REFUSED_WRONG_TYPE } from "../../../abi";
+import { REFUSED_OUT_OF_MEMORY, REFUSED_WRONG_TYPE } from "../../../status";
 import { Item } from "../../../table/item";
 import { MAX_LINE_BYTES, Reply, replyArray, replyBulk, replyNull } from "../../../wire/reply";
 import { findForRead } from "../../request";

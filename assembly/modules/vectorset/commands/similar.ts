@@ -1,5 +1,6 @@
 // VSIM.
-import { REFUSED_OUT_OF_MEMORY, STATE_PROTOCOL } from "../../../abi";
+import { STATE_PROTOCOL } from "../../../abi";
+import { REFUSED_OUT_OF_MEMORY } from "../../../status";
 import { parseDouble, parsedDouble } from "../../../base/double";
 import { NO_ID } from "../../../columns/rows";
 import { Candidates } from "../../../heap/queue";

@@ -1,5 +1,5 @@
 // VADD, VREM and VSETATTR. They return the number of changes, or a refusal. Like Redis's, they publish no keyspace events.
-import { REFUSED_ARITY, REFUSED_OUT_OF_MEMORY, REFUSED_WRONG_TYPE } from "../../../abi";
+import { REFUSED_ARITY, REFUSED_OUT_OF_MEMORY, REFUSED_WRONG_TYPE } from "../../../status";
 import { NO_ID } from "../../../columns/rows";
 import { free } from "../../../heap/heap";
 import { deleteKey } from "../../../keyspace/access";

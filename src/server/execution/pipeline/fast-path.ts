@@ -12,11 +12,11 @@ import {
   AHEAD_STATUS,
   MAX_LOOKAHEAD,
   MAX_LOOKAHEAD_ARGUMENTS,
-  RECORDED,
   STATE_LAST_REPLY_AT,
   STATE_MAX_REPLY_BYTES,
   STATE_MAX_USED_BYTES,
 } from "../../../../assembly/abi.ts";
+import { RECORDED } from "../../../../assembly/status.ts";
 import { chosenEngine } from "../../../engine/binary.ts";
 import type { Decoder } from "../../../resp/decoder.ts";
 import { NEEDS_EVICTION, NEEDS_MEMORY, NEEDS_PREPARATION, PRE_RUN_GATES } from "../../base/gates.ts";

@@ -228,7 +228,9 @@ scenario("a watch on database 0 survives AUTH, but runs no script as the former 
   const client = await proxy.connect();
   expect((await run(client, "WATCH a, AUTH a p, MULTI, INCR a, EXEC")).at(-1)).toEqual([1]);
   const transaction = "MULTI, EVAL return(redis.call('INCR','{a}secret')) 1 a, EXEC";
-  expect(String((await run(client, `WATCH a, ${transaction}`)).at(-1))).toContain("No permissions to access a key");
+  expect(String((await run(client, `WATCH a, ${transaction}`)).at(-1))).toContain(
+    "No permissions to access a key",
+  );
   expect((await run(client, `AUTH default p, WATCH a, AUTH a p, ${transaction}`)).at(-1)).toBeNull();
 });
 

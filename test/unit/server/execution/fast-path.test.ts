@@ -65,8 +65,8 @@ function compare(
     const peer = new Peer(node);
     // SET would otherwise delete a key with a past expiry at once.
     node.memory.withExpired(EXPIRED_ALIVE, () => {
- for (const request of setUp) peer.must(...request);
-});
+      for (const request of setUp) peer.must(...request);
+    });
     const send = (): string => chunks.map((chunk) => peer.chunk(encodeAll(chunk))).join("");
     return countingRuns(() => outcomeOf(node, peer, send), i === 0);
   });

@@ -40,7 +40,9 @@ test.each([
 ])("%s needs permission for every key, also in a script", (request) => {
   const client = userWith("~mine +@all");
   expect(client.ask(request)).toStartWith("-NOPERM");
-  expect(client.ask(`EVAL "return redis.call(unpack(ARGV))" 0 ${request}`)).toContain("No permissions to access a key");
+  expect(client.ask(`EVAL "return redis.call(unpack(ARGV))" 0 ${request}`)).toContain(
+    "No permissions to access a key",
+  );
   client.must(request.replace("other", "mine"));
 });
 
