@@ -30,11 +30,11 @@ test("a node keeps the 500 newest scripts of EVAL, and all of SCRIPT LOAD", () =
   expect([peer.ask("EVAL", unused, 0), isCached(peer, unused)]).toEqual([":-4\r\n", true]);
 });
 
-test("EVAL evicts only near lua-memory-limit, and no script fails", () => {
+test("EVAL evicts large scripts only near lua-memory-limit, and no script fails", () => {
   const peer = new Peer(bareNode(scope, { "lua-memory-limit": "8mb" }));
-  for (let n = 0; n < 2000; n++) {
-    expect(peer.ask("EVAL", large(n), 0)).toBe(`:${n}\r\n`);
-    if (n === 800 || n === 1000) expect(isCached(peer, large(0))).toBe(n === 800);
+  for (let n = 0; n < 500; n++) {
+    expect(peer.ask("EVAL", large(n, 32_000), 0)).toBe(`:${n}\r\n`);
+    if (n === 200 || n === 250) expect(isCached(peer, large(0, 32_000))).toBe(n === 200);
   }
 });
 
