@@ -13,7 +13,7 @@ import { EngineMissing } from "./engine/binary.ts";
 import { reportStart, takeDaemonConfig } from "./io/children.ts";
 import { DiskError, pathAndReasonOf, readStandardInput } from "./io/disk.ts";
 import { commandLine, exit, ignoreSignals, print, printError } from "./io/process.ts";
-import { checkTricksSetting } from "./io/runtime-tricks.ts";
+import { checkRuntime } from "./io/runtime-check.ts";
 import { runtime } from "./io/runtime.ts";
 import { serviceManager } from "./io/service-manager.ts";
 import { StartError } from "./io/serving/start-error.ts";
@@ -29,7 +29,7 @@ const isDaemon = daemonConfig !== undefined;
 /** @param args byte strings (one character per byte), because a password may not be valid UTF-8 */
 async function main(args: readonly string[]): Promise<void> {
   try {
-    checkTricksSetting();
+    checkRuntime();
   } catch (error) {
     printError(`${describeStartFailure(error)}\n`);
     exit(1);

@@ -6,7 +6,7 @@ import { quoteIfNeeded } from "../base/words.ts";
 import { readArguments } from "../config/arguments.ts";
 import type { Config } from "../config/config.ts";
 import { readFileLines } from "../config/lines.ts";
-import { canStartDaemons, startDaemon } from "../io/children.ts";
+import { startDaemon } from "../io/children.ts";
 import { absolute } from "../io/disk.ts";
 import { ownCommand } from "../io/process.ts";
 import { StartError } from "../io/serving/start-error.ts";
@@ -14,7 +14,7 @@ import { describeExit } from "./describe-exit.ts";
 
 /**
  * Starts the daemon. Resolves with undefined when it has loaded its data, or with an error message. Throws a
- * StartError if the runtime or the configuration source does not allow a daemon.
+ * StartError if the configuration source does not allow a daemon.
  * @param command the first command-line argument, such as `server`
  * @param args the remaining arguments of this process
  * @param input the configuration that this process read from standard input
@@ -25,7 +25,6 @@ export async function runDaemon(
   args: readonly string[],
   input: string,
 ): Promise<string | undefined> {
-  if (!canStartDaemons) throw new StartError("daemonize yes needs Deno 2.9 or later");
   const { file, lines, engine = "release" } = readArguments(args);
   if (/^\/(dev|proc)\//.test(file ?? ""))
     throw new StartError(`a daemon cannot read ${file} again: use a regular file, or - for standard input`);

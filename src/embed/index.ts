@@ -6,7 +6,7 @@
 //   ...
 //   await cluster.stop();
 import { prepareBunImports } from "../io/intercept/hooks.ts";
-import { checkTricksSetting } from "../io/runtime-tricks.ts";
+import { checkRuntime } from "../io/runtime-check.ts";
 // The package loads start.ts on first use. But the sockets' module must open libc before a test begins.
 import "../io/sockets.ts"; // oxlint-disable-line no-unassigned-import
 import type { OpenedServer, OpenOptions } from "./api.ts";
@@ -20,7 +20,7 @@ export { startCluster, startSentinels, startServer } from "./start.ts";
 prepareBunImports();
 
 export async function openServer(options: OpenOptions): Promise<OpenedServer> {
-  checkTricksSetting();
+  checkRuntime();
   const { open } = await import("./open/open-server.ts");
   return await open(options).catch(rethrowAsStartError);
 }

@@ -2,7 +2,7 @@
 import { absolute, makeDirectory, removeDirectory } from "../io/disk.ts";
 import { CommandLink } from "../client/command-link.ts";
 import { reserveTemporaryDirectory } from "../io/files/on-demand-directory.ts";
-import { checkTricksSetting } from "../io/runtime-tricks.ts";
+import { checkRuntime } from "../io/runtime-check.ts";
 import type {
   ClusterOptions,
   EmbeddedCluster,
@@ -65,7 +65,7 @@ async function start<Handle extends { stop(): Promise<void> }>(
     const interception =
       urls && new Interception(urls, { ...options, realServers: parseRealServers(options.realServers) });
     const run = async (): Promise<Handle> => {
-      checkTricksSetting();
+      checkRuntime();
       return await withClock(() => launch(interception));
     };
     return await (interception?.start(run) ?? run());

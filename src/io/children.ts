@@ -8,7 +8,7 @@ import { FILE_MODE } from "./files/file-system.ts";
 import { constants } from "node:os";
 import type { Readable } from "node:stream";
 import { soon } from "./clock.ts";
-import { builtin, runtimeName } from "./runtime.ts";
+import { builtin } from "./runtime.ts";
 
 /** How a process ended: with an exit code, by a signal, or with a spawn error (`reason`). */
 export type ExitStatus =
@@ -224,9 +224,6 @@ const DAEMON_CONFIG = "SLOTMESH_DAEMON";
  */
 const REPORT_FILE = 3;
 const REPORT_END = "\0";
-
-/** Before version 2.9, Deno passes only the three standard file descriptors to a child. */
-export const canStartDaemons = runtimeName !== "Deno" || !/^2\.[0-8]\./.test(process.versions["deno"] ?? "");
 
 /**
  * Starts a daemon that outlives this process and its terminal, and waits until the daemon is ready. The

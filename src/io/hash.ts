@@ -1,5 +1,6 @@
 // Hash functions, HMAC, X25519 and constant-time comparison.
 import { Buffer } from "node:buffer";
+import type { crc32 } from "node:zlib";
 import { plainBytes } from "../base/copies.ts";
 import { builtin, runtimeName } from "./runtime.ts";
 
@@ -60,36 +61,11 @@ export function isSameSecret(a: Uint8Array, b: Uint8Array): boolean {
   return builtin("node:crypto").timingSafeEqual(a, b);
 }
 
-/** Four tables of 256 entries. Table N is for a byte that N more bytes follow. */
-const CRC32 = Int32Array.from({ length: 1024 }, (_, i) => {
-  let crc = i & 0xff;
-  for (let bit = 8 * (1 + (i >> 8)); bit > 0; bit--) crc = (crc >>> 1) ^ ((crc & 1) === 0 ? 0 : 0xedb88320);
-  return crc;
-});
-
-/** From this length on, the runtime's CRC-32 is worth the cost of its call. */
-const NATIVE_CRC_BYTES = 96;
-
-type NativeCrc = (bytes: Uint8Array, previous: number) => number;
-/** Null under Deno 2.0, which has none. Loading node:zlib would stall Bun. */
-let nativeCrc: NativeCrc | null | undefined;
+let zlibCrc32: typeof crc32 | undefined;
 
 /**
  * Returns the standard CRC-32 of `bytes[from, to)`.
  * @param previous the CRC-32 of the preceding bytes
  */
-export const crc32a = (bytes: Uint8Array, from: number, to: number, previous = 0): number => {
-  if (to - from >= NATIVE_CRC_BYTES && nativeCrc !== null) {
-    nativeCrc ??= runtimeName === "Bun" ? Bun.hash.crc32 : (builtin("node:zlib").crc32 ?? null);
-    if (nativeCrc !== null) return nativeCrc(bytes.subarray(from, to), previous);
-  }
-  let crc = ~previous;
-  let i = from;
-  for (; i + 4 <= to; i += 4) {
-    crc ^= bytes[i]! | (bytes[i + 1]! << 8) | (bytes[i + 2]! << 16) | (bytes[i + 3]! << 24);
-    const low = CRC32[768 + (crc & 0xff)]! ^ CRC32[512 + ((crc >>> 8) & 0xff)]!;
-    crc = low ^ CRC32[256 + ((crc >>> 16) & 0xff)]! ^ CRC32[crc >>> 24]!;
-  }
-  for (; i < to; i++) crc = (crc >>> 8) ^ CRC32[(crc ^ bytes[i]!) & 0xff]!;
-  return ~crc >>> 0;
-};
+export const crc32a = (bytes: Uint8Array, from: number, to: number, previous = 0): number =>
+  (zlibCrc32 ??= builtin("node:zlib").crc32)(bytes.subarray(from, to), previous);

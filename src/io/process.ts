@@ -14,7 +14,7 @@ import {
 import { fromUnicode, toUnicode } from "../base/byte-text.ts";
 import { printableText } from "../base/printable.ts";
 import { areTricksEnabled, canUseTrick } from "./runtime-tricks.ts";
-import { builtin, isDenoBefore, isPermitted, runtimeName } from "./runtime.ts";
+import { builtin, runtimeName } from "./runtime.ts";
 
 export const processId = process.pid;
 export const machineName = hostname;
@@ -131,16 +131,12 @@ export function withAddressSpaceAdvice(reason: string): string {
   return `${reason}. 'ulimit -v' limits the address space, of which WebAssembly reserves up to 10 GB for each node and each Lua interpreter: remove that limit${option}`;
 }
 
-/** Older versions of Deno print a warning, and return zero. */
-const HAS_CPU_USAGE = !isDenoBefore("2.2");
-
 /** The sources of the memory and CPU figures. The simulator replaces them, so that INFO depends only on its seed. */
 export const usageSources = {
   residentBytes: (): number => process.memoryUsage.rss(),
   memory: (): { heapUsed: number; heapTotal: number; external: number } => process.memoryUsage(),
-  cpuUs: (): { user: number; system: number } => (HAS_CPU_USAGE ? process.cpuUsage() : processCpuFromProc()),
-  threadCpuUs: (): { user: number; system: number } =>
-    process.threadCpuUsage?.() ?? cpuFromProc("thread-self"),
+  cpuUs: (): { user: number; system: number } => process.cpuUsage(),
+  threadCpuUs: (): { user: number; system: number } => process.threadCpuUsage(),
 };
 
 /** Returns the resident set size, in bytes. */
@@ -183,20 +179,6 @@ export function threadCpuSeconds(): { user: number; system: number } | undefined
   } catch {
     return undefined;
   }
-}
-
-function processCpuFromProc(): { user: number; system: number } {
-  try {
-    if (isPermitted({ name: "read", path: "/proc" })) return cpuFromProc("self");
-  } catch {} // only Linux has /proc
-  return { user: 0, system: 0 };
-}
-
-/** For runtimes without `process.cpuUsage` or `process.threadCpuUsage`. */
-function cpuFromProc(owner: "self" | "thread-self"): { user: number; system: number } {
-  // The fields follow the parenthesized thread name, which may contain any character. Times are in ticks of 10 ms.
-  const fields = readFileSync(`/proc/${owner}/stat`, "latin1").split(") ").at(-1)!.split(" ");
-  return { user: Number(fields[11]) * 10_000, system: Number(fields[12]) * 10_000 };
 }
 
 /** Name of the I/O multiplexing API. */

@@ -6,7 +6,7 @@ import { isPermitted, runtime, runtimeName, type RuntimeName } from "./runtime.t
 import { StartError } from "./serving/start-error.ts";
 
 /** Before you add a version, run the tests of sockets, garbage and append files with it. */
-const KNOWN_VERSIONS = /^(Bun 1\.(4\.5|5\.0)$|Deno 2\.\d\.|Node 26\.)/;
+const KNOWN_VERSIONS = /^(Bun 1\.5\.0$|Deno 2\.9\.|Node 26\.)/;
 
 /** The tricks that rely on internals, with their runtimes, modules and fallbacks. They run only on a known version. */
 const RUNTIMES_OF = {
@@ -32,7 +32,7 @@ const isKnown = KNOWN_VERSIONS.test(runtime);
 export const canUseTrick = (trick: keyof typeof RUNTIMES_OF): boolean =>
   areTricksEnabled && isKnown && RUNTIMES_OF[trick].some((name) => name === runtimeName);
 
-/** Throws a StartError if the variable is invalid. Importing the library must not throw, so entry points check. */
+/** Throws a StartError if the variable is invalid. */
 export function checkTricksSetting(): void {
   if (setting !== "auto" && setting !== "off")
     throw new StartError(`${VARIABLE} must be auto or off, not ${JSON.stringify(setting)}`);

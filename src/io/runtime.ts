@@ -13,12 +13,8 @@ function nameOf(): RuntimeName {
 
 export const runtimeName = nameOf();
 
-/** Runtime name and version, for example `Bun 1.4.5`, `Deno 2.9.10` or `Node 26.1.0`. */
+/** Runtime name and version, for example `Bun 1.5.0`, `Deno 2.9.10` or `Node 26.1.0`. */
 export const runtime = `${runtimeName} ${versions[runtimeName.toLowerCase()]}`;
-
-/** @param version major and minor, such as `2.9` */
-export const isDenoBefore = (version: string): boolean =>
-  runtimeName === "Deno" && runtime.localeCompare(`Deno ${version}`, "en", { numeric: true }) < 0;
 
 interface Modules {
   /** Bun only. */

@@ -42,13 +42,6 @@ const entry$path = () => path$of(import.meta.url).replace(/js$/, "cjs");`,
   cjs: `const entry$path = () => __filename;`,
 } as const;
 
-/** Jest 26 and older lack `performance` and do not resolve the `node:` prefix. Jest passes `jest` to every CommonJS module. */
-const OLD_JEST_SUPPORT = `try { require("node:timers"); } catch {
-  globalThis.performance ??= require("perf_hooks").performance;
-  for (const name of require("module").builtinModules)
-    jest.doMock("node:" + name, () => jest.requireActual(name), { virtual: true });
-}`;
-
 const withLibraryLoader: Bun.BunPlugin = {
   name: "library-loader",
   setup(build) {
@@ -83,9 +76,7 @@ export async function buildEntries(outdir: string): Promise<void> {
     await build("intercept", {
       format,
       naming,
-      banner: [format === "cjs" ? OLD_JEST_SUPPORT : "", ENTRY_PATHS[format], LIBRARY_LOADERS[format]].join(
-        "\n",
-      ),
+      banner: `${ENTRY_PATHS[format]}\n${LIBRARY_LOADERS[format]}`,
       plugins: [withLibraryLoader],
     });
   writeDeclarations(outdir);

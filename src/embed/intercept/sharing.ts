@@ -9,7 +9,7 @@ import {
   type Route,
   table,
 } from "../../io/intercept/routes.ts";
-import { builtin, isDenoBefore, runtimeName } from "../../io/runtime.ts";
+import { builtin, runtimeName } from "../../io/runtime.ts";
 import { type Environment, hookChildren } from "./child-hooks.ts";
 import { entryPath } from "./entry-path.ts";
 import { type Parent, PARENT_VARIABLE } from "./parent.ts";
@@ -45,7 +45,6 @@ export class Sharing {
 
   /** Throws an Error if the process may not listen. */
   constructor(private readonly route: Route) {
-    if (isDenoBefore("2.7")) throw new Error("share needs Deno 2.7 or newer, which can preload a child");
     // A child may intercept further addresses, such as that of its own REDIS_URL.
     this.#gateway = new Gateway((host, port) => findRoute(host, port) ?? route);
     this.#undos = hookChildren((env) => ({ ...env, ...this.#variablesFor(env) }));

@@ -2,7 +2,7 @@
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import { every, nowMs, type Timer } from "../../io/clock.ts";
-import { builtin, isDenoBefore, runtime } from "../../io/runtime.ts";
+import { builtin } from "../../io/runtime.ts";
 import { formatAddress, hostOfListener } from "../../io/serving/addresses.ts";
 import { listenHttp } from "../../io/serving/http-listener.ts";
 import type { RawListener } from "../../io/transport/transport.ts";
@@ -25,8 +25,6 @@ import { Tokens } from "./tokens.ts";
 
 const DEFAULT_HOST = "127.0.0.1";
 const TICK_MS = 500;
-/** Older versions report neither a new connection nor a closed one. */
-const OLDEST_DENO = "2.9";
 /** Connections above `maxConnections`, which are accepted so that they can be refused with a reason. */
 const SPARE_CONNECTIONS = 128;
 const HTTP_OPTIONS = {
@@ -61,8 +59,6 @@ export class RestServer {
   /** Finds the servers, or rejects with a StartError. No token is valid before `addToken`. */
   static async open(servers: RestBackend, options: RestServerOptions): Promise<RestServer> {
     await Promise.resolve(); // leaves the caller's fault domain, whose node may stop or pause
-    if (isDenoBefore(OLDEST_DENO))
-      throw new StartError(`the HTTP API requires Deno ${OLDEST_DENO} or later, but this is ${runtime}`);
     const limits = limitsOf(options);
     const backend = await Backend.open(servers, limits, options.log ?? silentLog());
     return new RestServer(createContext(backend, limits, options.origins ?? []), options);

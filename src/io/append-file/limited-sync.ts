@@ -11,10 +11,6 @@ const CALLS: Readonly<Record<string, Readonly<Record<"setup" | "getEvents" | "su
   x64: { setup: 206, getEvents: 208, submit: 209 },
   arm64: { setup: 0, getEvents: 4, submit: 2 },
 };
-/**
- * Used only under Bun. The descriptors that older Deno versions return are not the kernel's file descriptors,
- * so the kernel would sync the wrong files.
- */
 const calls = canUseTrick("asyncFdatasync") && process.platform === "linux" ? CALLS[process.arch] : undefined;
 
 /** IOCB_CMD_FDSYNC, and the offsets of the opcode and the file descriptor in `struct iocb`. */

@@ -4,9 +4,7 @@ import { canUseTrick } from "../runtime-tricks.ts";
 import { hasSetUpLine } from "../thread-state.ts";
 
 interface Core extends Record<"cancelTimer" | "refTimer" | "unrefTimer", (timer: unknown) => void> {
-  createSystemTimer?(run: () => void, delayMs: number): unknown;
-  /** Replaced by `createSystemTimer` in Deno 2.7. */
-  queueSystemTimer?(operation: undefined, repeats: false, delayMs: number, run: () => void): unknown;
+  createSystemTimer(run: () => void, delayMs: number): unknown;
 }
 
 const { Deno } = globalThis as { Deno?: { internal: symbol; [key: symbol]: { core?: Core } } };
@@ -18,9 +16,7 @@ export function startSystemTimeout(
   delayMs: number,
 ): Record<"cancel" | "unref", () => void> | undefined {
   if (core === undefined || !hasSetUpLine()) return undefined;
-  const timer =
-    core.createSystemTimer?.(run, delayMs) ?? core.queueSystemTimer?.(undefined, false, delayMs, run);
-  if (timer === undefined) return undefined;
+  const timer = core.createSystemTimer(run, delayMs);
   core.refTimer(timer);
   return { cancel: () => core.cancelTimer(timer), unref: () => core.unrefTimer(timer) };
 }

@@ -1,6 +1,6 @@
 // The TLS settings that a runtime cannot apply. Such a setting is refused if connections would be less restricted
 // than the operator asked. Otherwise it is dropped with a warning.
-import { isDenoBefore, runtime, runtimeName, type RuntimeName } from "../runtime.ts";
+import { runtimeName, type RuntimeName } from "../runtime.ts";
 import { VERSIONS, versionsOf, withoutSuites } from "./protocol-options.ts";
 import {
   DEFAULT_SESSION_CACHE_SIZE,
@@ -11,8 +11,6 @@ import {
   type TlsSettings,
 } from "./settings.ts";
 
-/** Major and minor version of the oldest Deno whose node:tls is known to verify client certificates. */
-const OLDEST_DENO = "2.9";
 const DENO_SESSION_TIMEOUT_S = 43_200;
 /** The TLS 1.3 cipher suites of Bun and Deno. */
 const SUITES = ["TLS_AES_128_GCM_SHA256", "TLS_AES_256_GCM_SHA384", "TLS_CHACHA20_POLY1305_SHA256"];
@@ -61,11 +59,6 @@ const SAFE_TO_IGNORE: { readonly [Key in TlsSettingKey]?: (settings: TlsSettings
 
 /** Returns the settings that this runtime applies. Throws a TlsSettingError. */
 export function supportedSettings(wanted: TlsSettings): { settings: TlsSettings; warnings: string[] } {
-  if (isDenoBefore(OLDEST_DENO))
-    throw new TlsSettingError(
-      wanted.certFile ? "certFile" : "caCertFile",
-      `TLS requires Deno ${OLDEST_DENO} or later, but this is ${runtime}`,
-    );
   if (runtimeName !== "Node" && wanted.ciphers?.includes("@SECLEVEL"))
     throw new TlsSettingError(
       "ciphers",

@@ -6,11 +6,10 @@ import { Buffer } from "node:buffer";
 import { readSync } from "node:fs";
 import type { ListenOptions, NetConnectOpts, Socket } from "node:net";
 import { plainBytes } from "../../base/copies.ts";
-import { untilSoon } from "../clock.ts";
 import { libc } from "../native.ts";
 import { codeOf } from "../reason.ts";
 import { canUseTrick } from "../runtime-tricks.ts";
-import { builtin, isDenoBefore, isPermitted, runtimeName } from "../runtime.ts";
+import { builtin, isPermitted, runtimeName } from "../runtime.ts";
 import { startTimeout } from "../time/real-time.ts";
 import { Dial } from "./dial.ts";
 import { hasHungUp } from "./hang-up.ts";
@@ -238,8 +237,6 @@ export const nodeTransport: Transport = {
     // Check the permission first, because Deno would report a denial as an uncaught error.
     if (!isPermitted({ name: "net", host: `${isIpv6 ? `[${host}]` : host}:${port}` }))
       throw Object.assign(new Error("the address is not permitted by --allow-net"), { code: "EACCES" });
-    // Older versions of Deno free the port of a stopped listener only in the next event-loop iteration.
-    if (isDenoBefore("2.9")) await untilSoon();
     // A listener on an IPv6 address accepts only IPv6; IPv4 needs its own entry in the `bind` directive.
     return await listenOn({ host, port, ipv6Only: isIpv6, backlog }, data, events);
   },

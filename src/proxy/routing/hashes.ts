@@ -2,7 +2,6 @@
 // them deviate from the algorithm that they are named after, or treat bytes from 0x80 up as negative, like
 // C's `char` on x86. These quirks are preserved on purpose.
 import { crc16 } from "../../client/slots.ts";
-import { crc32a } from "../../io/hash.ts";
 
 /** Hashes `bytes[from, to)` to an unsigned 32-bit integer. */
 export type Hash = (bytes: Uint8Array, from: number, to: number) => number;
@@ -33,6 +32,26 @@ const oneAtATime: Hash = (bytes, from, to) => {
   hash = (hash + (hash << 3)) | 0;
   hash ^= hash >>> 11;
   return (hash + (hash << 15)) >>> 0;
+};
+
+/** Four tables of 256 entries. Table N is for a byte that N more bytes follow. */
+const CRC32 = Int32Array.from({ length: 1024 }, (_, i) => {
+  let crc = i & 0xff;
+  for (let bit = 8 * (1 + (i >> 8)); bit > 0; bit--) crc = (crc >>> 1) ^ ((crc & 1) === 0 ? 0 : 0xedb88320);
+  return crc;
+});
+
+/** The standard CRC-32. For a key of usual length, a call of `zlib.crc32` takes two to three times as long. */
+const crc32a: Hash = (bytes, from, to) => {
+  let crc = -1;
+  let i = from;
+  for (; i + 4 <= to; i += 4) {
+    crc ^= bytes[i]! | (bytes[i + 1]! << 8) | (bytes[i + 2]! << 16) | (bytes[i + 3]! << 24);
+    const low = CRC32[768 + (crc & 0xff)]! ^ CRC32[512 + ((crc >>> 8) & 0xff)]!;
+    crc = low ^ CRC32[256 + ((crc >>> 16) & 0xff)]! ^ CRC32[crc >>> 24]!;
+  }
+  for (; i < to; i++) crc = (crc >>> 8) ^ CRC32[(crc ^ bytes[i]!) & 0xff]!;
+  return ~crc >>> 0;
 };
 
 /** Bits 16 to 30 of the standard CRC-32. */

@@ -43,8 +43,7 @@ describe.skipIf(!hasStore("minio"))(
       store = await startStore(scope, "minio");
     });
 
-    // The oldest Bun and Node, and the newest Deno.
-    for (const { runtime, version, isMissing, provide } of variants(PINNED_RUNTIMES, 0, 3, 4))
+    for (const { runtime, version, isMissing, provide } of PINNED_RUNTIMES)
       test.skipIf(isMissing)(`under ${runtime} ${version}`, async () => {
         const url = store.freshUrl();
         const command = [provide(), ...(runtime === "deno" ? ["run", "-A"] : [])];

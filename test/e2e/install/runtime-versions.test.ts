@@ -5,12 +5,8 @@ import manifest from "../../../package.json" with { type: "json" };
 import { fileScope } from "../../support/cleanup.ts";
 import { linkedProject } from "../../support/install/linked-project.ts";
 import { recipesOf } from "../../support/install/recipes.ts";
-import {
-  PINNED_RUNTIMES,
-  type PinnedRuntime,
-  provideRuntime,
-} from "../../support/install/runtime-versions.ts";
-import { run, spawn } from "../../support/process.ts";
+import { PINNED_RUNTIMES, type PinnedRuntime } from "../../support/install/runtime-versions.ts";
+import { spawn } from "../../support/process.ts";
 import { variants } from "../../support/repetitions.ts";
 import { ROOT } from "../../support/servers.ts";
 
@@ -47,8 +43,7 @@ describe.each(PINNED_RUNTIMES)("under $runtime $version", (pinned) => {
   });
 });
 
-// One version of Bun and of Node, and both of Deno, which release the lock in different ways.
-describe.each(variants(PINNED_RUNTIMES, 0, 2, 3, 4))("under $runtime $version", (pinned) => {
+describe.each(PINNED_RUNTIMES)("under $runtime $version", (pinned) => {
   // Only openServer has a worker thread, and a lock that must not outlive the restart.
   test.skipIf(pinned.isMissing).each(variants(EXAMPLES, 2))(
     "--watch restarts the example with %s",
@@ -64,17 +59,6 @@ describe.each(variants(PINNED_RUNTIMES, 0, 2, 3, 4))("under $runtime $version", 
       expect((await child.stderr).replace(WATCHER_LINES, "")).toBe("");
     },
   );
-});
-
-test("the tests of Bun's internals pass under the oldest Bun", async () => {
-  const files = ["scheduling", "garbage", "poller", "append-file/append-file"].map(
-    (name) => `./test/unit/io/${name}.test.ts`,
-  );
-  const { code, output } = await run(
-    [provideRuntime("bun", "oldest"), "test", "--timeout=120000", ...files],
-    { cwd: ROOT },
-  );
-  expect(code, output).toBe(0);
 });
 
 test("the manual calls a version tested only if CI runs it", () => {

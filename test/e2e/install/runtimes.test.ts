@@ -17,7 +17,6 @@ import { manyClusters } from "../../support/embed/many-clusters.ts";
 import { freePorts } from "../../support/ports.ts";
 import { run } from "../../support/process.ts";
 import { longTest, repetitions, variants } from "../../support/repetitions.ts";
-import { provideRuntime } from "../../support/install/runtime-versions.ts";
 import { type Runtime, RUNTIMES, SOURCE_MAIN } from "../../support/install/runtimes.ts";
 import { redisCli, ROOT, type Server, start, startSlotmesh } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
@@ -113,42 +112,6 @@ test.each(variants(RUNTIMES, 0))(
     // opens files of its own.
     expect(samples.at(-1)!.files - samples[0]!.files).toBeLessThan(samples.length - 1);
   },
-);
-
-longTest(
-  "under the oldest supported Deno, a server starts and stores a key",
-  async () => {
-    const command = [provideRuntime("deno", "oldest"), "run", "-A", SOURCE_MAIN, "server"];
-    const server = await start(
-      scope,
-      "slotmesh",
-      command,
-      { bind: "127.0.0.1", save: "" },
-      { startMs: 120_000 },
-    );
-    const client = await server.connect();
-    await client.must("SET", "key", "value");
-    expect(await client.must("STRLEN", "key")).toBe(5);
-  },
-  180_000,
-);
-
-longTest(
-  "under the oldest supported Deno, file locks are exclusive per path until released",
-  async () => {
-    const [first, second] = [tempDir(scope), tempDir(scope)];
-    const path = join(tempDir(scope), "locks.ts");
-    writeFileSync(
-      path,
-      `import { lockFile } from "${ROOT}src/io/lock.ts";
-     const locks = ["${first}", "${second}", "${first}"].map((directory) => lockFile(directory + "/lock"));
-     locks[0].release();
-     console.log(...[...locks, lockFile("${first}/lock")].map((lock) => lock?.isExclusive));`,
-    );
-    const { output } = await run([provideRuntime("deno", "oldest"), "run", "-A", path]);
-    expect(output.trim()).toBe("true true undefined true");
-  },
-  60_000,
 );
 
 /** A sample of the conformance tests. The soak `large` runs all of them. */

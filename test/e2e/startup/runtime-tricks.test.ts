@@ -54,7 +54,7 @@ const LIBC = ["flock", "toArrayBuffer"];
 
 describe.skipIf(process.platform !== "linux")("a server", () => {
   test.each<[Runtime, Variables, string[]]>([
-    ["bun", { ...AUTO, PRETEND_VERSION: "1.4.5" }, [...LIBC, "epoll_wait", "sendmsg", "shrink"]],
+    ["bun", { ...AUTO, PRETEND_VERSION: "1.5.0" }, [...LIBC, "epoll_wait", "sendmsg", "shrink"]],
     ["bun", UNTESTED, LIBC],
     ["bun", { ...UNTESTED, SLOTMESH_POLLER: "always" }, [...LIBC, "epoll_wait"]],
     ["node", { ...AUTO, PRETEND_VERSION: "26.10.0" }, ["_handle", "symbols"]],

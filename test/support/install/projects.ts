@@ -16,7 +16,6 @@ const VERSIONS = {
   ioredis: "6.2.0",
   iovalkey: "0.4.0",
   jest: "30.5.2",
-  "jest@26": "26.6.3",
   "jest-environment-jsdom": "30.5.2",
   jsdom: "31.3.0",
   mocha: "12.0.3",
@@ -337,12 +336,6 @@ const JEST: Pick<Project, "packages" | "files"> = {
   },
 };
 
-const OLD_JEST_TEST = `test("the set-up line answers", async () => {
-  const socket = require("net").connect(1, "cache.invalid").end("PING\\r\\n");
-  expect(String(await require("events").once(socket, "data"))).toBe("+PONG\\r\\n");
-});
-require("slotmesh/dist/intercept.cjs").server.configure({ addresses: "cache.invalid:1" });`;
-
 /** The test timeout for Jest, long enough for a busy machine. */
 const LIMIT = "--testTimeout=60000";
 
@@ -380,12 +373,6 @@ export const projects = (deno: string, bun: string): readonly Project[] => [
     packages: ["jest", "jest-environment-jsdom"],
     files: { "dom.test.js": JSDOM_TEST },
     command: ["npx", "jest", "--detectOpenHandles", LIMIT],
-  },
-  {
-    name: "jest 26",
-    packages: ["jest@26"],
-    files: { "line.test.js": OLD_JEST_TEST },
-    command: ["npx", "jest", "--env=node", "--setupFiles=slotmesh/dist/intercept.cjs", LIMIT],
   },
   { name: "ts-jest", ...JEST, command: ["env", "FORCE_COLOR=0", "node", "pass-and-fail.mjs"] },
   {

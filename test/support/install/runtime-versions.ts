@@ -1,16 +1,12 @@
-// The pinned runtimes that CI runs: the oldest and the newest Bun and Deno from their npm packages, and the oldest
-// Node 26 that conda-forge has. `.ci/run install` installs them. The installed Node serves as the newest one.
+// The pinned runtimes that CI runs: Bun and Deno from their npm packages, and the oldest Node 26 that conda-forge has.
+// `.ci/run install` installs them. The installed Node serves as the newest one.
 import { spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 
-export const RUNTIME_VERSIONS = {
-  bun: { oldest: "1.4.5", newest: "1.5.0" },
-  deno: { oldest: "2.0.0", newest: "2.9.10" },
-} as const;
+const RUNTIME_VERSIONS = { bun: "1.5.0", deno: "2.9.10" } as const;
 type Runtime = keyof typeof RUNTIME_VERSIONS;
-type Age = "oldest" | "newest";
 
 /** Contains one installation prefix per program from conda-forge. */
 export const PEERS_DIRECTORY =
@@ -29,16 +25,13 @@ export interface PinnedRuntime {
   provide(): string;
 }
 
-/** Every pinned version, in ascending order for each runtime. */
 export const PINNED_RUNTIMES: PinnedRuntime[] = [
-  ...(["bun", "deno"] as const).flatMap((runtime) =>
-    (["oldest", "newest"] as const).map((age) => ({
-      runtime,
-      version: RUNTIME_VERSIONS[runtime][age],
-      isMissing: false,
-      provide: () => provideRuntime(runtime, age),
-    })),
-  ),
+  ...(["bun", "deno"] as const).map((runtime) => ({
+    runtime,
+    version: RUNTIME_VERSIONS[runtime],
+    isMissing: false,
+    provide: () => provideRuntime(runtime),
+  })),
   { runtime: "node", version: OLDEST_NODE_VERSION, isMissing: !hasOldestNode, provide: () => OLDEST_NODE },
 ];
 
@@ -46,8 +39,8 @@ const PRINT_PATH = { bun: ["-p", "process.execPath"], deno: ["eval", "console.lo
 const downloads = new Map<string, string>();
 
 /** Returns the path of a runtime's executable, which is downloaded on first use. */
-export function provideRuntime(runtime: Runtime, age: Age): string {
-  const name = `${runtime}@${RUNTIME_VERSIONS[runtime][age]}`;
+export function provideRuntime(runtime: Runtime): string {
+  const name = `${runtime}@${RUNTIME_VERSIONS[runtime]}`;
   const known = downloads.get(name);
   if (known !== undefined) return known;
   const { status, stdout, stderr } = spawnSync("npx", ["-y", name, ...PRINT_PATH[runtime]], {

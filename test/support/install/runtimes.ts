@@ -28,7 +28,7 @@ function runtimeOf(name: string): Runtime {
 }
 
 /** Returns the path of the Deno executable. Downloads Deno from npm if it is not on PATH. */
-export const provideDeno = (): string => Bun.which("deno") ?? provideRuntime("deno", "newest");
+export const provideDeno = (): string => Bun.which("deno") ?? provideRuntime("deno");
 
 /**
  * Returns the command that runs a script under a runtime. Pass "gc" as `wants` to expose the global `gc()`

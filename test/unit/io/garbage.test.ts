@@ -99,9 +99,9 @@ const fullCollectionProgram = (bunVersion: string): string => `
   }, 10);`;
 
 test.each([
-  ["auto", "1.4.5", "concurrent"],
-  ["auto", "1.4.6", "blocking"],
-  ["off", "1.4.5", "blocking"],
+  ["auto", "1.5.0", "concurrent"],
+  ["auto", "1.5.1", "blocking"],
+  ["off", "1.5.0", "blocking"],
 ])("with runtime tricks %s, Bun %s frees old objects in a %s collection", async (setting, version, kind) => {
   // Without these variables, the runtime's timers would start a full collection eventually.
   const env = {

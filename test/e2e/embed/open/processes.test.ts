@@ -254,12 +254,7 @@ test.each(variants(RUNTIMES, 0, 2))(
   },
 );
 
-test("the oldest Deno serves, and exits by itself", async () => {
-  const command = [provideRuntime("deno", "oldest"), "run", "-A", await scriptOf("await ping();")];
-  expect(await run(command, { cwd: tempDir(scope) })).toMatchObject({ code: 0, output: "PONG\n" });
-});
-
-test("under the oldest Deno, a waiting process exits by itself, and so does a watched one", async () => {
+test("under Deno, a waiting process exits by itself, and so does a watched one", async () => {
   const options = await newOptions();
   const script = `${tempDir(scope)}/script.mjs`;
   await Bun.write(
@@ -269,7 +264,7 @@ test("under the oldest Deno, a waiting process exits by itself, and so does a wa
     console.log("open");
     await server.command(...Deno.args);`,
   );
-  const deno = [provideRuntime("deno", "oldest"), "run", "-A", script];
+  const deno = [provideRuntime("deno"), "run", "-A", script];
   const owner = spawn(scope, [...deno, "BLPOP", "done", "0"]);
   await owner.waitForOutput("open");
   expect(await run([...deno, "PING"])).toMatchObject({ code: 0, output: "open\n" });

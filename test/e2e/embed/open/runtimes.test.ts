@@ -2,7 +2,6 @@
 import { expect, test } from "bun:test";
 import { fileScope } from "../../../support/cleanup.ts";
 import { writeFiles } from "../../../support/install/linked-project.ts";
-import { provideRuntime } from "../../../support/install/runtime-versions.ts";
 import { freePort } from "../../../support/ports.ts";
 import { run } from "../../../support/process.ts";
 import { ROOT } from "../../../support/servers.ts";
@@ -12,19 +11,16 @@ const scope = fileScope();
 const newOptions = async () => ({ dir: tempDir(scope), port: await freePort() });
 const LIBRARY = `require("${ROOT}dist/index.cjs")`;
 
-test.each(["oldest", "newest"] as const)(
-  "under the %s Bun, isolated test files open the directory that the previous file has left open",
-  async (age) => {
-    const cwd = tempDir(scope);
-    const file = `import { test } from "bun:test";
+test("under Bun, isolated test files open the directory that the previous file has left open", async () => {
+  const cwd = tempDir(scope);
+  const file = `import { test } from "bun:test";
       import { openServer } from "${ROOT}dist/index.js";
       const server = await openServer(${JSON.stringify(await newOptions())});
       test("counts", async () => console.log("count", await server.command("INCR", "n")));`;
-    writeFiles(cwd, { "a.test.js": file, "b.test.js": file });
-    const { code, output } = await run([provideRuntime("bun", age), "test", "--isolate"], { cwd });
-    expect([code, output.match(/^count \d/gm)]).toEqual([0, ["count 1", "count 2"]]);
-  },
-);
+  writeFiles(cwd, { "a.test.js": file, "b.test.js": file });
+  const { code, output } = await run([process.execPath, "test", "--isolate"], { cwd });
+  expect([code, output.match(/^count \d/gm)]).toEqual([0, ["count 1", "count 2"]]);
+});
 
 /** Runs openServer under Node with a worker thread that first runs `code`. */
 async function openWithWorker(code: string) {

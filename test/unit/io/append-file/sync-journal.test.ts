@@ -13,7 +13,6 @@ import {
   utimesSync,
   writeFileSync,
 } from "node:fs";
-import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { AppendFile } from "../../../../src/io/append-file/append-file.ts";
@@ -233,24 +232,6 @@ test("a file closed during a sync removes its journal when the sync completes", 
   expect(existsSync(journalOf(file.path))).toBe(true);
   await end;
   expect(existsSync(journalOf(file.path))).toBe(false);
-});
-
-test("journals are compatible between runtimes with and without zlib.crc32", async () => {
-  const zlib = createRequire(process.execPath)("node:zlib") as { crc32: unknown };
-  const { crc32 } = zlib;
-  const without = async <T>(work: () => T): Promise<Awaited<T>> => {
-    zlib.crc32 = undefined;
-    try {
-      return await work();
-    } finally {
-      zlib.crc32 = crc32;
-    }
-  };
-  const others = await crashed();
-  await without(() => recoverFromJournal(others.path));
-  const own = await without(crashed);
-  recoverFromJournal(own.path);
-  for (const { path, size } of [others, own]) expect(readFileSync(path)).toEqual(textOf(0, size + 600));
 });
 
 test.skipIf(!hasTmpfs)(
