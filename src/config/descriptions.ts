@@ -169,8 +169,6 @@ export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
     "memory limit of each Lua interpreter (one for scripts, one for functions); a script that exceeds it fails",
   "lua-load-limit":
     "size limit of the sources from SCRIPT LOAD, and separately of function libraries; 0 = no limit",
-  "refuse-partial":
-    "fail a script from the proxy, the HTTP API or command() that needs all keys, such as for KEYS, but sees only one shard",
   "lua-write-limit":
     "size of a script's writes for the AOF and replicas at which the script fails; 0 = no limit",
   "busy-reply-threshold":

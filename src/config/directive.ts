@@ -19,8 +19,6 @@ export interface Directive<V = unknown> {
   readonly supported: boolean | "ignored";
   /** Hides the alias from CONFIG GET patterns. `row` also hides the directive, unless it has an effect. */
   readonly hidden?: "row" | "alias";
-  /** CONFIG REWRITE removes a line with the default value, so that a release without the directive can read the file. */
-  readonly omitsDefault?: true;
 }
 
 export type Options = Partial<Omit<Directive, "kind" | "initial">>;

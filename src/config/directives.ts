@@ -61,7 +61,7 @@ import { isIpv4, isIpv6 } from "../cluster/ip-address.ts";
 /** Some runtimes cannot set the process title. */
 const TITLE: Options = { supported: canSetProcessTitle ? true : "ignored" };
 
-const BUCKET: Options = { ...START, hidden: "row", omitsDefault: true };
+const BUCKET: Options = { ...START, hidden: "row" };
 
 const signals = choices(
   ["default", "save", "nosave", "now", "force"],
@@ -209,7 +209,7 @@ const keyspace = {
     "noeviction",
   ),
   /** slotmesh only. */
-  "maxmemory-exempt-databases": row(databaseNumbers, "", { hidden: "row", omitsDefault: true }),
+  "maxmemory-exempt-databases": row(databaseNumbers, "", { hidden: "row" }),
   "maxmemory-samples": count(5, 1, INT_MAX),
   "maxmemory-eviction-tenacity": count(10, 0, 100),
   "lfu-log-factor": count(10, 0, INT_MAX),
@@ -288,7 +288,6 @@ const monitoring = {
   "lua-memory-limit": row(memory({ min: 4194304 }), "256mb"),
   "lua-load-limit": row(memory({}), "0", { memoryDivisor: 32 }),
   "lua-write-limit": row(memory({}), "0", { memoryDivisor: 8 }),
-  "refuse-partial": yes(),
   "busy-reply-threshold": count(5000, 0, LONG_MAX, { alias: "lua-time-limit" }),
   "acl-pubsub-default": row(choice("allchannels", "resetchannels"), "resetchannels"),
   "acllog-max-len": count(128, 0, LONG_MAX),
@@ -308,7 +307,7 @@ const replication = {
   "replica-lazy-flush": no(alias("slave-lazy-flush")),
   "replica-ignore-maxmemory": yes(alias("slave-ignore-maxmemory")),
   "replica-ignore-disk-write-errors": no(IGNORED),
-  "repl-check-commands": yes({ hidden: "row", omitsDefault: true }),
+  "repl-check-commands": yes({ hidden: "row" }),
   "repl-timeout": count(60, 1, INT_MAX),
   "repl-ping-replica-period": count(10, 1, INT_MAX, alias("repl-ping-slave-period")),
   "repl-backlog-size": row(memory({ min: 1, atLeast: 16384 }), "1mb"),
@@ -470,6 +469,8 @@ export type NameOf<V> = { [N in Name]: [ValueOf<N>] extends [V] ? N : never }[Na
 /** Redis keywords that are not settings, each with the reason why slotmesh rejects it. */
 export const REJECTED_DIRECTIVES: Readonly<Record<string, string>> = {
   loadmodule: "loadable modules are not supported",
+  "refuse-partial":
+    "a script that needs the keys of several shards always fails: remove 'refuse-partial', and send commands such as KEYS outside the script",
   "test-memory": "slotmesh has no memory test; use memtester or memtest86",
   "check-system":
     "slotmesh has no system checks: redis-server's checks concern fork(), which slotmesh does not use",

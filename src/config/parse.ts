@@ -1,7 +1,7 @@
 // Applies configuration lines and included files to a Config. Later lines override earlier ones.
 import { toUnicode } from "../base/byte-text.ts";
 import { describeLookalike } from "../base/lookalikes.ts";
-import { absolute, exists, problemOf } from "../io/disk.ts";
+import { absolute } from "../io/disk.ts";
 import { reasonOf } from "../io/reason.ts";
 import type { Config } from "./config.ts";
 import {
@@ -116,21 +116,9 @@ function warnAt(config: Config, { place, where }: Line, text: string): void {
   config.lineWarnings.push(`${place ?? where}: ${text}`);
 }
 
-/**
- * After a `dir` line, an included path is relative to that directory, as in Redis. A file that exists only in the
- * working directory is read from there, because configurations for the first release rely on that.
- */
-function resolveIncludePath(config: Config, line: Line, path: string): string {
-  if (config.isDefault("dir")) return path;
-  let resolved = absolute(path, config.path("dir"));
-  // If a path is inaccessible, the attempt to read it reports the error.
-  problemOf(() => {
-    if (exists(resolved) || !exists(path)) return;
-    warnAt(config, line, `${resolved} does not exist, so the file in the working directory is included`);
-    resolved = path;
-  });
-  return resolved;
-}
+/** After a `dir` line, an included path is relative to that directory, as in Redis. */
+const resolveIncludePath = (config: Config, path: string): string =>
+  config.isDefault("dir") ? path : absolute(path, config.path("dir"));
 
 function addSentinelLine({ sentinelLines }: Config, line: Line): void {
   if (sentinelLines === undefined) throw FatalConfigError.at(line, NOT_A_SENTINEL);
@@ -148,7 +136,7 @@ function include(
   const [, word, ...rest] = line.words;
   if (word === undefined || rest.length > 0) throw FatalConfigError.at(line, "wrong number of arguments");
   const refusal = (reason: string): FatalConfigError => FatalConfigError.at(line, reason);
-  for (const path of expandPath(resolveIncludePath(config, line, toUnicode(word)), files)) {
+  for (const path of expandPath(resolveIncludePath(config, toUnicode(word)), files)) {
     if (includeStack.includes(path) || includeStack.length >= MAX_INCLUDE_DEPTH)
       throw refusal(`include cycle, or more than ${MAX_INCLUDE_DEPTH} levels of includes`);
     const inner = readFileLines(readFile(files, path, refusal), path, listener.refuse, true);

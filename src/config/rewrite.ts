@@ -36,7 +36,7 @@ export function rewriteConfiguration(
   const unwritten = new Map<string, string[]>();
   for (const name of Object.keys(DIRECTIVES) as Name[]) {
     if (kept?.hasDirective(name)) continue;
-    const keepsLine = lineDirectives.includes(name) && !DIRECTIVES[name].omitsDefault;
+    const keepsLine = lineDirectives.includes(name);
     if (includesDefaults || keepsLine || !config.isDefault(name) || config.included.has(name))
       unwritten.set(name, [...config.lines(name)]);
   }

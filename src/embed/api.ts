@@ -118,11 +118,6 @@ export interface InterceptChoices {
    * for each address. `"bypass"` sends it silently. Default: `"error"`.
    */
   readonly onUnhandledRequest?: "warn" | "error" | "bypass" | undefined;
-  /**
-   * `"bypass"` lets `Bun.redis`, `Bun.RedisClient`, `Bun.connect`, `Deno.connect` and `Deno.connectTls` reach the real
-   * server at an intercepted address. Default: `"intercept"`.
-   */
-  readonly nativeClients?: "intercept" | "bypass" | undefined;
 }
 
 /** The options for nodes without sockets. */

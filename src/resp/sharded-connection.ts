@@ -3,7 +3,7 @@
 
 /**
  * What assigns a key to a shard: its slot in a cluster, its `{hash tag}`, or another part of it. With "unchecked",
- * the node refuses no partial answer, because it is the only shard or `refuse_partial` is off.
+ * the node refuses no partial answer, because it is the only shard.
  */
 const SHARDINGS = ["slot", "tag", "key", "unchecked"] as const;
 export type Sharding = (typeof SHARDINGS)[number];

@@ -42,7 +42,6 @@ export function readBackend(flags: Flags): RestBackend {
     addresses: [{ host, port }, ...listed.map((each) => ({ host: each.host, port: each.port })), ...named],
     sentinel: masterName === undefined ? undefined : { ...sentinelLogin, tls, tlsServerName, masterName },
     database: readNumber(flags, "db", 0, MAX_COUNT) ?? Number(URL_DATABASE.exec(url ?? "")?.[1] ?? 0),
-    refusesPartial: !flags.has("allow-partial"),
   };
 }
 

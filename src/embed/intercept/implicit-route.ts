@@ -53,8 +53,8 @@ export class ImplicitRoute implements Route {
   }
 
   get choices(): Choices {
-    const { onUnhandledRequest, realServers, nativeClients } = this.settings;
-    return { onUnhandledRequest, realServers, nativeClients };
+    const { onUnhandledRequest, realServers } = this.settings;
+    return { onUnhandledRequest, realServers };
   }
 
   /** Accepts unchanged settings after the start, because a runner may repeat a set-up file for each test file. */

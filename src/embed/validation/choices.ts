@@ -28,5 +28,4 @@ export const CHOICE_READERS = {
   onUnhandledRequest: (value: unknown) =>
     readChoice("onUnhandledRequest", value, ["warn", "error", "bypass"]),
   realServers: readRealServers,
-  nativeClients: (value: unknown) => readChoice("nativeClients", value, ["intercept", "bypass"]),
 };

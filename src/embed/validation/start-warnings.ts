@@ -5,7 +5,7 @@ import type { Directives } from "../api.ts";
 import { ArgumentError, isObject, type Options } from "./values.ts";
 import { warn } from "./warnings.ts";
 
-const INTERCEPT_OPTIONS = ["intercept", "onUnhandledRequest", "realServers", "nativeClients"] as const;
+const INTERCEPT_OPTIONS = ["intercept", "onUnhandledRequest", "realServers"] as const;
 
 export const START_OPTIONS = {
   startServer: ["port", "dir", "config", "users", "tls", "timeoutMs", "onCrash", ...INTERCEPT_OPTIONS],
@@ -74,7 +74,7 @@ export function explainUnknown(method: StartFunction, name: string): string | un
   return directive && `'${directive}' is a directive and belongs in config`;
 }
 
-/** Throws an ArgumentError if ignoring an option would lose the data, or leave the nodes without a password. */
+/** Throws an ArgumentError if ignoring an option would lose the data, leave the nodes without a password, or divert a client. */
 export function refuseMisplaced(method: StartFunction, options: Options): void {
   const config = isObject(options.config) ? options.config : {};
   const directives = new Set(
@@ -90,6 +90,11 @@ export function refuseMisplaced(method: StartFunction, options: Options): void {
     refuse(
       "config.dir",
       method === "startSentinels" ? "its nodes always use a temporary directory" : "use the option 'dir'",
+    );
+  if (options["nativeClients"] === "bypass")
+    refuse(
+      "the option 'nativeClients'",
+      "every client reaches an intercepted address in memory, so give the real server another address, and list it in 'realServers'",
     );
   for (const name of Object.keys(options).filter((each) => (options[each] ?? "") !== "")) {
     const plain = plainName(name);

@@ -68,7 +68,6 @@ export function poolSettings(backend: RestBackend, isCluster: boolean, limits: L
     database: backend.database ?? 0,
     outputLimitBytes: limits.maxReplyBytes,
     timeoutMs: limits.replyTimeoutMs,
-    refusesPartial: backend.refusesPartial ?? true,
     shardTls: outboundTls(backend),
     sentinelTls: outboundTls(sentinel),
   };

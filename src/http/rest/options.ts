@@ -24,8 +24,6 @@ export interface RestBackend extends ServerAccess {
   readonly isCluster?: boolean | undefined;
   /** Default: 0. */
   readonly database?: number | undefined;
-  /** Refuses the scripts that would see one shard in place of all. Default: true. */
-  readonly refusesPartial?: boolean | undefined;
 }
 
 export interface TokenOptions extends Credentials {

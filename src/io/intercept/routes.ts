@@ -11,7 +11,6 @@ export interface Choices {
   readonly onUnhandledRequest?: UnhandledAction | undefined;
   /** The `host port` or the path of each server that requests may reach. */
   readonly realServers?: readonly string[] | undefined;
-  readonly nativeClients?: "intercept" | "bypass" | undefined;
 }
 
 /** Leads the connections for some addresses to in-memory nodes. Every `host` is a result of `canonicalHost`. */
@@ -74,8 +73,6 @@ export function originalHost(host: string): string {
 /** Returns the option that replaces an answer of lookup.ts for a real connection, such as one to another port of that host. */
 export const originalHostOption = (host = ""): { hostname?: string } =>
   table.names.has(host) ? { hostname: originalHost(host) } : {};
-
-export const interceptsNativeClients = ({ choices }: Route): boolean => choices?.nativeClients !== "bypass";
 
 export const findRoute = (host: string, port: number): Route | undefined =>
   table.routes.find((route) => route.has(host, port));

@@ -30,7 +30,6 @@ export const DEFAULTS = {
   sentinel_user: "",
   sentinel_auth: "",
   fan_out: false,
-  refuse_partial: true,
   compat_version: "8", // accepted without effect
   stats_port: 0,
   workers: 1,

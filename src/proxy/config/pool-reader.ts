@@ -79,7 +79,6 @@ export class PoolReader {
       failureLimit: Math.max(1, fields.number("server_failure_limit")), // 0 acts like 1
       retryAfterMs: fields.number("server_retry_timeout"),
       fansOut: fields.flag("fan_out"),
-      refusesPartial: fields.flag("refuse_partial"),
       ...tls,
     };
   }

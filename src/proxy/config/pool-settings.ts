@@ -63,6 +63,4 @@ export interface PoolSettings extends PoolTls {
   readonly retryAfterMs: number;
   /** FLUSHALL, KEYS and their like go to all shards. */
   readonly fansOut: boolean;
-  /** Refuse the scripts and SORT requests that would see one shard in place of all. */
-  readonly refusesPartial: boolean;
 }

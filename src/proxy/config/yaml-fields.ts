@@ -31,6 +31,8 @@ export function readFields({ key, value }: Pair, fail: Fail, source: SettingsSou
 
 function readField({ key, value: node }: Pair, fail: Fail): Field {
   const name = textOf(key);
+  if (name === "refuse_partial")
+    fail(key, "the proxy always refuses an answer that would miss a shard: remove 'refuse_partial'");
   if (!KNOWN.includes(name)) {
     const suggested = nearest(
       name,

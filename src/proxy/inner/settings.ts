@@ -32,7 +32,6 @@ export const innerPoolSettings = (name: string): PoolSettings => ({
   retryAfterMs: 0,
   fansOut: true,
   isProtected: false,
-  refusesPartial: true,
   listenerTls: undefined,
   shardTls: undefined,
   sentinelTls: undefined,

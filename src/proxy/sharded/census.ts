@@ -97,7 +97,7 @@ export async function takeCensus(set: ShardSet): Promise<Census | undefined> {
   const shards = [...new Set([...nodes.map(({ shard }) => shard), ...targets])];
   // The reports do not show the keys that return from a cancelled migration.
   const countMigrated = async (): Promise<string> =>
-    (await Promise.all(shards.map((shard) => countMigratedKeys(set, shard)))).join();
+    (await Promise.all(shards.map((shard) => countMigratedKeys(shard)))).join();
   const migrated = await countMigrated();
   const isCurrent = async (): Promise<boolean> => {
     const [later, migratedLater] = await Promise.all([Promise.all(masters.map(reportOf)), countMigrated()]);

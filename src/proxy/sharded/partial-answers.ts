@@ -13,7 +13,7 @@ import { hasUnconfinedPatterns } from "./sort-patterns.ts";
 /** The limit for the scripts that have been loaded or named by SHA1, and again for the others. */
 const MAX_DIGESTS = 10_000;
 const FOREIGN_KEY = new ReplyError(
-  "ERR a script runs on one shard, and this one uses a key of another: pass each key in KEYS with a common hash tag, or set 'refuse_partial: false'",
+  "ERR a script runs on one shard, and this one uses a key of another: pass each key in KEYS with a common hash tag",
 );
 
 interface RequestRouter {
@@ -98,7 +98,7 @@ export class PartialAnswers {
     const { keyspaceCall: name, keyExpressions } = calls;
     if (name !== undefined && args.number(2) === 0)
       return new ReplyError(
-        `ERR a script without keys runs on one shard, so its ${name} would miss the others: send ${name} outside the script, pass a key to choose a shard, or set 'refuse_partial: false'`,
+        `ERR a script without keys runs on one shard, so its ${name} would miss the others: send ${name} outside the script, or pass a key to choose a shard`,
       );
     const isForeign = (expression: string): boolean => {
       const key = keyOf(expression, args);

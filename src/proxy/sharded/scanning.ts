@@ -263,7 +263,7 @@ interface MasterSlots {
 }
 
 async function fetchSlotsAndImports(set: ShardSet, shard: ProxyShard): Promise<OwnSlots & Imports> {
-  const [own, migratedKeyCount] = await Promise.all([fetchOwnSlots(shard), countMigratedKeys(set, shard)]);
+  const [own, migratedKeyCount] = await Promise.all([fetchOwnSlots(shard), countMigratedKeys(shard)]);
   return { ...own, migratedKeyCount };
 }
 

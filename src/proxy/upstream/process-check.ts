@@ -22,20 +22,20 @@ const checkedConnections = new WeakMap<ShardLink, number>();
 /** The error for a request whose answer could be incomplete, because a shard refuses the commands that would show it. */
 export const uncheckedError = (commands: string, change: string): ReplyError =>
   new ReplyError(
-    `ERR this command could miss keys after ${change}: allow the user of the shards to run ${commands}, or accept that with 'refuse_partial: false'`,
+    `ERR this command could miss keys after ${change}: allow the user of the shards to run ${commands}`,
   );
 
-/** Resolves with no fields if INFO is denied and partial answers are accepted. */
-async function fetchInfo(set: ShardSet, shard: ProxyShard, request: Uint8Array, change: string) {
+/** Rejects with a ReplyError. */
+async function fetchInfo(shard: ProxyShard, request: Uint8Array, change: string) {
   const reply = await sendRequest(shard.link(DEFAULT_PROFILE, 0), request);
   if (isError(reply) && !DENIED.test(errorText(reply))) throw new ReplyError(errorText(reply));
-  if (isError(reply) && set.settings.refusesPartial) throw uncheckedError("INFO", change);
+  if (isError(reply)) throw uncheckedError("INFO", change);
   return infoFields(byteText(reply));
 }
 
 /** Resolves with the number of keys that MIGRATE has sent to the node. Rejects with a ReplyError. */
-export async function countMigratedKeys(set: ShardSet, shard: ProxyShard): Promise<number> {
-  const info = await fetchInfo(set, shard, INFO_COMMANDSTATS, "a key-by-key migration");
+export async function countMigratedKeys(shard: ProxyShard): Promise<number> {
+  const info = await fetchInfo(shard, INFO_COMMANDSTATS, "a key-by-key migration");
   return Number(attributesIn(info, "cmdstat_restore-asking").get("calls") ?? 0);
 }
 
@@ -46,7 +46,7 @@ export async function countMigratedKeys(set: ShardSet, shard: ProxyShard): Promi
 export async function checkProcess(set: ShardSet, shard: ProxyShard, link: ShardLink): Promise<void> {
   const { connectionCount } = link;
   if (checkedConnections.get(link) === connectionCount) return;
-  const info = await fetchInfo(set, shard, INFO_SERVER, "a restart");
+  const info = await fetchInfo(shard, INFO_SERVER, "a restart");
   checkedConnections.set(link, connectionCount);
   const runId = info.get("run_id");
   if (runId === undefined || runId === shard.runId) return;

@@ -5,7 +5,7 @@ import type { PoolSettings } from "../config/settings.ts";
 /** The settings that an open connection or the distribution of keys cannot adopt. */
 function fixedPartOf(settings: PoolSettings): unknown {
   const { user, password, shardTls, database, cluster, shards, spread, sentinels, sentinelTls } = settings;
-  const common = [user || "default", shardTls, database, settings.refusesPartial];
+  const common = [user || "default", shardTls, database];
   if (cluster.length > 0) return common;
   // Without a password, a connection to an independent shard opens even if the shard requires a login.
   const { ejectsShards, connectionCount } = settings;

@@ -89,8 +89,8 @@ export class ProxyShard implements Destination {
   }
 
   get sharding(): Sharding {
-    const { cluster, refusesPartial, shards, spread } = this.pool;
-    if (!refusesPartial || shards.length === 1) return "unchecked";
+    const { cluster, shards, spread } = this.pool;
+    if (shards.length === 1) return "unchecked";
     if (cluster.length > 0) return "slot";
     return spread.hashTag === "{}" ? "tag" : "key";
   }

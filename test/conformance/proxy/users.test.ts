@@ -41,8 +41,8 @@ beforeAll(async () => {
     ...[0, 1].map(() => startRedis(scope, {}, { password: "root", config })),
   ]);
   backend = { servers: serverLines(shards), redis_user: "proxy", redis_auth: "shard-secret" };
-  // The patterns of SORT must reach a shard, so that only the permissions decide.
-  pool = await startInProcessProxy(scope, { ...backend, users: USERS, refuse_partial: false });
+  // The patterns of SORT have the hash tag of their key, so that only the permissions decide.
+  pool = await startInProcessProxy(scope, { ...backend, users: USERS, hash_tag: "{}" });
 });
 
 async function logIn(user: string, to: Pick<InProcessProxy, "connect"> = pool): Promise<Client> {
@@ -57,11 +57,11 @@ test("users get the same replies as from redis-server", async () => {
     MSET app:1 a app:2 b; MSET app:1 x other x; MGET app:1 app:2 ro:1; DEL app:1 ro:1; GET extra; SET extra 1
     SET wo:1 a; SET wo:1 b GET; SET app:1 GET\0; BITFIELD ro:1 GET u8 0; BITFIELD ro:1 SET u8 0 1
     BLPOP other 0; WATCH other; XREAD STREAMS other 0; XREAD STREAMS app:s 0; EVAL return 1 other
-    SORT app:l BY nosort; SORT app:l BY w*; SORT_RO app:l GET w*; SORT app:l STORE other
+    SORT app:l BY nosort; SORT app:{l} BY {l}*; SORT_RO app:{l} GET {l}*; SORT app:l STORE other
     MULTI; SET app:1 x; GET other; EXEC; MULTI; GET app:1; EXEC
     PUBLISH other x; SPUBLISH other x; PUBLISH news:1 x; SUBSCRIBE news:1 other; SSUBSCRIBE other
     PSUBSCRIBE news:1*; PSUBSCRIBE news:*; GET other; RESET; PING
-    AUTH reader pw; SORT_RO app:l GET w*; CLIENT LIST; MULTI; EXEC; GET app:1
+    AUTH reader pw; SORT_RO app:{l} GET {l}*; CLIENT LIST; MULTI; EXEC; GET app:1
     AUTH zoë pw; ACL WHOAMI; CLIENT KILL USER missing`;
   const [ours, theirs] = await Promise.all([pool.connect(), reference.connect()]);
   for (const request of requests.split(/[;\n] */)) {

@@ -102,11 +102,6 @@ describe.each(["independent masters", "a cluster"])("in front of %s", (kind) => 
       expect(queued.filter((name) => name === "scan" || !(isAllowed(name) || QUEUED.test(name)))).toEqual([]);
     },
   );
-
-  test("with refuse_partial: false, a script that covers the keyspace sees one shard", async () => {
-    const own = await (await startInProcessProxy(scope, { ...backend, refuse_partial: false })).connect();
-    expect(await own.ask("EVAL", "return redis.call('dbsize')", 0)).toBeNumber();
-  });
 });
 
 test("in front of Redis, the proxy refuses a script without keys that covers the keyspace", async () => {

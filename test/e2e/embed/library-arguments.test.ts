@@ -53,6 +53,7 @@ test.each<[keyof typeof starts, unknown, string]>([
   ["startServer", { config: { save: [[60, 1]] } }, "config.save must be"],
   ["startServer", { config: { DIR: dir } }, "config.dir: use the option 'dir'"],
   ["startSentinels", { config: { dir } }, "a temporary directory"],
+  ["startServer", { nativeClients: "bypass" }, "list it in 'realServers'"],
   ["startCluster", { dataDir: dir }, "did you mean 'dir'?"],
   ["startServer", { password: "x" }, "set config.requirepass"],
   ["startCluster", { requirepass: "x" }, "set config.requirepass"],

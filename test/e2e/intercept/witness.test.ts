@@ -89,19 +89,6 @@ describe.each([
     const result = await runProgram([...launcherOf(runtime), program, mode], { REDIS_URL: witness.url });
     expect(result).toEqual({ reachedRedis: false, output: expect.stringMatching(/^(.*login.*\n)?done\n$/) });
   });
-
-  test.each([
-    `(await import("slotmesh/intercept")).server.configure({ addresses: url, nativeClients: "bypass" })`,
-    `await (await import("slotmesh")).startServer({ intercept: url, nativeClients: "bypass" })`,
-  ])("reach the real server after %s", async (setUp) => {
-    const script = `
-      import { CLIENTS, overNet } from "./raw-clients.mjs";
-      const url = "${witness.url}";
-      ${setUp};
-      await overNet(${witness.port}, "SET", "inMemory", "yes");
-      for (const send of CLIENTS) console.log(await send(${witness.port}, "EXISTS", "inMemory"));`;
-    expect(await evaluate(runtime, script)).toEqual({ reachedRedis: true, output: "1\n0\n0\n" });
-  });
 });
 
 describe.each(PINNED_RUNTIMES)("under $runtime $version", ({ runtime, isMissing, provide }) => {

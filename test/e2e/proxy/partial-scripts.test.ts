@@ -12,7 +12,7 @@ type Ask = (name: string, ...args: Word[]) => Promise<unknown>;
 
 const scope = fileScope();
 const KEYS = Array.from({ length: 300 }, (_, i) => `key:${i}`);
-const REFUSAL = /ERR a script runs on one shard, so its \w+ would miss the others: .*'refuse-partial no'/;
+const REFUSAL = /ERR a script runs on one shard, so its \w+ would miss the others: /;
 /** No search of its source can find the command. */
 const CALL = "return redis.call(unpack(ARGV))";
 const COUNT = "return #redis.call('KEYS', '*')";
@@ -87,13 +87,6 @@ describe.each(Object.keys(ENTRANCES))("through %s", (name) => {
       ["{a}1"],
     ]);
     expect(await ask("EVAL", CALL, 1, "b", "KEYS", "{a}*")).toMatch(REFUSAL);
-  });
-
-  test("with refuse-partial no, the script sees one shard", async () => {
-    await cluster.command("CONFIG", "SET", "refuse-partial", "no");
-    const count = await ask("EVAL", COUNT, 0);
-    await cluster.command("CONFIG", "SET", "refuse-partial", "yes");
-    expect(count).toBeWithin(1, KEYS.length);
   });
 });
 
@@ -185,8 +178,7 @@ test("independent shards refuse what the pool's hash tag does not confine", asyn
   for (const call of ["KEYS {b}*", "SORT {a} BY *", "SORT {a} GET {b}*", "SWAPDB 0 1"])
     expect(await run(tagged, call)).toMatch(REFUSAL);
   expect(await run(untagged, "KEYS {a}*")).toMatch(REFUSAL);
-  for (const settings of [{ servers: servers.slice(1) }, { refuse_partial: false }])
-    expect(await run(await open(settings), "DBSIZE")).toBeNumber();
+    expect(await run(await open({ servers: servers.slice(1) }), "DBSIZE")).toBeNumber();
 });
 
 test("independent shards refuse an undeclared key that may belong to another shard", async () => {
@@ -204,6 +196,5 @@ test("independent shards refuse an undeclared key that may belong to another sha
   expect(await isRefused({ hash_tag: "{}" }, keys)).toEqual([false, false, true]);
   expect(await isRefused({}, keys)).toEqual([false, true, true]);
   for (const server of [first, second]) expect(await server.command("EXISTS", "{b}")).toBe(0);
-  for (const settings of [{ servers: servers.slice(1) }, { refuse_partial: false }])
-    expect(await isRefused(settings, keys)).toEqual([false, false, false]);
+    expect(await isRefused({ servers: servers.slice(1) }, keys)).toEqual([false, false, false]);
 });

@@ -122,8 +122,6 @@ test("--proxy-port serves the nodes' users with their certificate, and --dir kee
   expect(await runSuggested(cluster, `-p ${port + 2} --user other get a`)).toContain("NOAUTH");
   const count = `-p ${port + 2} eval "return redis.call('DBSIZE')" 0`;
   expect(await runSuggested(cluster, count)).toContain("would miss the others");
-  for (const node of [port, port + 1]) await runSuggested(cluster, `-p ${node} config set refuse-partial no`);
-  expect(await runSuggested(cluster, count)).toBe("0\n");
   await cluster.stop();
   expect(await runSuggested(cluster, `-p ${port + 2} ping 2>&1`)).toContain("refused");
 

@@ -125,6 +125,15 @@ describe("an embedded node", () => {
   });
 });
 
+test.each([
+  ["bun", "1.4.5", "Bun 1.4.5 is too old: upgrade to Bun 1.5 or later"],
+  ["node", "24.9.0", "Node 24.9.0 is too old: upgrade to Node 26.9 or later"],
+] as const)("%s %s is refused", async (runtime, version, reason) => {
+  const options = { cwd: tempDir(scope), env: recording({ PRETEND_VERSION: version }).env };
+  const result = await run([...slotmesh(runtime), "server", "--port", `${await freePort()}`], options);
+  expect(result).toMatchObject({ code: 1, output: `slotmesh: ${reason}\n` });
+});
+
 test.each(["server", "status"])("`%s` rejects an invalid value", async (command) => {
   const options = { cwd: tempDir(scope), env: { SLOTMESH_RUNTIME_TRICKS: "no" } };
   expect(await run([...slotmesh("bun"), command, "--port", `${await freePort()}`], options)).toMatchObject({

@@ -55,6 +55,17 @@ test("CONFIG REWRITE writes only the node's own changes, and leaves the cluster'
   expect(users.all().map(({ name }) => name)).toEqual(["added", "app", "default"]);
 });
 
+test("a stored setting that no longer exists is ignored, and the others apply", () => {
+  const { start } = machine("hz 15\n");
+  const node = start();
+  node.adopt("hz", "20");
+  const content = JSON.parse(readFileSync(node.stored.path, "utf8"));
+  content.entries.push(JSON.stringify(["refuse-partial", 7, "origin", ["no"]]));
+  content.pending.push("refuse-partial");
+  writeFileSync(node.stored.path, JSON.stringify(content));
+  expect(start().config.text("hz")).toBe("20");
+});
+
 test("ACL SAVE writes only the node's own changes, and leaves the cluster's users alone", () => {
   const { dir, start } = machine("aclfile DIR/users.acl\n");
   const [path, original] = [`${dir}/users.acl`, "user app on >old\nuser revoked on\n"];

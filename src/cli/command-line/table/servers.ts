@@ -119,7 +119,6 @@ export const SERVER_COMMANDS = {
     flags: {
       ...CONNECTION_FLAGS,
       db: { value: "number", about: "database; in a cluster, 0 or a pinned database (default: 0)" },
-      "allow-partial": { about: "let a script call commands such as KEYS, which see only its shard" },
       master: { value: "name", about: "the addresses are sentinels: serve the master with this name" },
       "sentinel-user": {
         value: "name",

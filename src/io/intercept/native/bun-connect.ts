@@ -4,7 +4,6 @@ import { Gateway, type GatewayAccess, greetingFor } from "../gateway.ts";
 import { defineValue, patch } from "../patch.ts";
 import {
   findRoute,
-  interceptsNativeClients,
   LOOPBACK,
   originalHost,
   table,
@@ -25,10 +24,9 @@ export const hookBunConnect = (): (() => void) =>
     const watching = (to: Destination): Options => withOpen(options, (socket) => watch(socket, to));
     if (options.unix) return connect(watching({ path: options.unix }));
     const [host, port] = [originalHost(options.hostname ?? options.host ?? ""), Number(options.port)];
-    const route = findRoute(host, port);
-    if (route === undefined)
+    if (findRoute(host, port) === undefined)
       return connect({ ...watching({ host, port }), ...originalHostOption(options.hostname) });
-    return interceptsNativeClients(route) ? divert(connect, options, host, port) : connect(options);
+    return divert(connect, options, host, port);
   });
 
 async function divert(connect: Connect, options: Options, host: string, port: number): Promise<Bun.Socket> {

@@ -10,7 +10,6 @@ import { gatewayUrlFor } from "../gateway.ts";
 import { patch } from "../patch.ts";
 import {
   findRoute,
-  interceptsNativeClients,
   originalHost,
   ownListeners,
   type Route,
@@ -117,7 +116,7 @@ class RedisHooks {
     // A request to an embedded node is never reported. Bun's default URL may differ from `defaultUrl`, so a delegate with
     // the explicit URL ensures that the request really goes to that node.
     const isEmbedded = url === this.clients.defaultUrl && ownListeners.has(`${host} ${port}`);
-    const route = found && interceptsNativeClients(found) ? found : isEmbedded ? "embedded" : undefined;
+    const route = found ?? (isEmbedded ? "embedded" : undefined);
     if (route !== record.delegate?.route) {
       const { options } = record;
       const create = (): RedisClient =>
@@ -172,7 +171,7 @@ function isDefault(client: RedisClient): boolean {
 }
 
 function reportUnknownClient(): Error | undefined {
-  if (!table.routes.some(interceptsNativeClients)) return undefined;
+  if (table.routes.length === 0) return undefined;
   const subject = "a request of a Bun.RedisClient that was imported before slotmesh";
   return reportUnhandled(subject, "Import or preload slotmesh first");
 }

@@ -1,6 +1,6 @@
 // Diverts `Deno.connect` and `Deno.connectTls`.
 import { defineValue, patch } from "../patch.ts";
-import { findRoute, interceptsNativeClients, originalHost, originalHostOption } from "../routes.ts";
+import { findRoute, originalHost, originalHostOption } from "../routes.ts";
 import { type Destination, OutputWatch } from "../unhandled.ts";
 import { DenoConnection } from "./deno-connection.ts";
 
@@ -37,7 +37,6 @@ function withRoutes(connect: Connect): Connect {
     const route = findRoute(host, port);
     if (route === undefined)
       return watch(await connect({ ...options, ...originalHostOption(options.hostname) }), { host, port });
-    if (!interceptsNativeClients(route)) return await connect(options);
     options.signal?.throwIfAborted();
     return await DenoConnection.open(route, host, port);
   };

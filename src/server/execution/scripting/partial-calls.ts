@@ -16,7 +16,7 @@ interface PartialCallParts extends Parts<"args" | "config" | "keys" | "table"> {
 }
 
 const FOREIGN_KEY =
-  "ERR a script runs on one shard, and this key may belong to another: pass the key in KEYS, or set 'refuse_partial: false' in the proxy";
+  "ERR a script runs on one shard, and this key may belong to another: pass the key in KEYS";
 
 const isSort = ({ fullName }: Row): boolean => fullName === "sort" || fullName === "sort_ro";
 const isInfo = ({ fullName }: Row): boolean => fullName === "info";
@@ -38,7 +38,7 @@ export class PartialCalls {
   begin(client: ClientConnection, keysAt: number, keyCount: number): void {
     const isIndependent = client.sharding === "tag" || client.sharding === "key";
     this.#declared =
-      isIndependent && this.parts.config.flag("refuse-partial")
+      isIndependent
         ? new Set(Array.from({ length: keyCount }, (_, i) => this.#groupOf(client, keysAt + i)))
         : undefined;
   }
@@ -68,9 +68,9 @@ export class PartialCalls {
     const { sharding } = client;
     if (this.#hasForeignKey(client, id)) return FOREIGN_KEY;
     if (sharding === undefined || sharding === "unchecked" || this.#isSuspect[id] === 0) return undefined;
-    const { args, config, keys, router, table } = this.parts;
+    const { args, keys, router, table } = this.parts;
     const row = table.rows[id]!;
-    if (!config.flag("refuse-partial") || (sharding === "slot" && this.#isWholeInCluster(client, row)))
+    if (sharding === "slot" && this.#isWholeInCluster(client, row))
       return undefined;
     const isConfined = (index: number | undefined): boolean => {
       if (index === undefined || !hasFixedSlot(args.bytes(index))) return false;
@@ -81,8 +81,8 @@ export class PartialCalls {
     const name = row.fullName.toUpperCase();
     const remedy = isSort(row) ? "give its patterns the hash tag of its key" : "send it outside the script";
     const alternative =
-      sharding === "slot" && row.command.usesDatabase === true ? "use a pinned database, " : "";
-    return `ERR a script runs on one shard, so its ${name} would miss the others: ${remedy}, ${alternative}or set 'refuse-partial no' on the nodes`;
+      sharding === "slot" && row.command.usesDatabase === true ? ", or use a pinned database" : "";
+    return `ERR a script runs on one shard, so its ${name} would miss the others: ${remedy}${alternative}`;
   }
 
   /** In a cluster, SORT, SWAPDB and the search commands refuse partial answers themselves. */

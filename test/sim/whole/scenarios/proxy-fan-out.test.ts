@@ -58,8 +58,4 @@ scenario("a command for all keys fails if the proxy may not check that its answe
   expect(await client.call("KEYS", "*")).toMatch(/^-ERR .* to run CLUSTER NODES/);
   await allow("+@all", "-info");
   expect(await client.call("SCAN", 0)).toMatch(/^-ERR .* to run INFO/);
-  await proxy.configure({ fan_out: true, refuse_partial: false });
-  expect(await client.must("SCAN", 0)).toHaveLength(2);
-  await allow("-cluster|nodes");
-  expect(await client.must("KEYS", "*")).toEqual([]);
 });

@@ -3,12 +3,19 @@ import { expect } from "bun:test";
 import { slotOf } from "../../../support/load/slots.ts";
 import type { Argument } from "../../../support/resp.ts";
 import type { Simulation } from "../../io/simulation.ts";
+import type { Cluster } from "../cluster.ts";
 import { ProxyServer } from "../proxy.ts";
 import type { Server } from "../server.ts";
 import { addServer, migrateSlot, scenario, shutDown, start, untilMigrationEnds } from "../steps.ts";
 import { SLOT, startBoth } from "./support/proxied.ts";
 import { CHANNEL, failOver, feedOf, NOTIFYING, SET, subscribe } from "./support/subscriptions.ts";
 import { keyIn } from "./support/testbed.ts";
+
+/** A reload with another user replaces the proxy's connections to the shards. */
+const OTHER_LOGIN = { redis_user: "other", redis_auth: "secret", users: { default: "on nopass ~* &* +@all" } };
+
+const addOtherUser = ({ servers }: Cluster): Promise<unknown> =>
+  Promise.all(servers.map((server) => server.must("ACL", "SETUSER", "other", "on", ">secret", "~*", "&*", "+@all")));
 
 /** Publishes numbers during the change, and for two seconds afterwards. Returns them. */
 async function publishDuring(
@@ -187,7 +194,8 @@ scenario("a client gets each message once while its source loses all its slots",
 });
 
 scenario("a reload that opens new connections neither loses nor repeats a message", async (sim) => {
-  const { proxy, owner } = await startBoth(sim, {}, 0, NOTIFYING);
+  const { cluster, proxy, owner } = await startBoth(sim, {}, 0, NOTIFYING);
+  await addOtherUser(cluster);
   const [subscriber, watcher] = [await subscribe(proxy), await subscribe(proxy, "SUBSCRIBE", SET)];
   const publisher = {
     must: async (...request: readonly Argument[]) => (
@@ -195,18 +203,19 @@ scenario("a reload that opens new connections neither loses nor repeats a messag
       owner.must(...request)
     ),
   };
-  const sent = await publishDuring(sim, publisher, () => proxy.configure({ refuse_partial: false }));
+  const sent = await publishDuring(sim, publisher, () => proxy.configure(OTHER_LOGIN));
   expect(subscriber.messages.toSorted()).toEqual(sent.toSorted());
   expect(watcher.messages.toSorted()).toEqual(sent.map((n) => `{c}${n}`).toSorted());
   expect([subscriber.isClosed, watcher.isClosed]).toEqual([false, false]);
 });
 
 scenario("a reload loses none of many identical messages", async (sim) => {
-  const { proxy, other, owner } = await startBoth(sim);
+  const { cluster, proxy, other, owner } = await startBoth(sim);
+  await addOtherUser(cluster);
   const subscriber = await subscribe(proxy);
   sim.network.route(proxy.host, other.host).extraDelayMs = 20;
   const publisher = { must: () => owner.must("PUBLISH", CHANNEL, "same") };
-  const sent = await publishDuring(sim, publisher, () => proxy.configure({ refuse_partial: false }));
+  const sent = await publishDuring(sim, publisher, () => proxy.configure(OTHER_LOGIN));
   // While the proxy's UNSUBSCRIBE is in transit, they can arrive twice.
   expect(subscriber.messages.length).toBeWithin(sent.length, sent.length + 25);
 });
