@@ -1,5 +1,5 @@
-// Generates the body of docs/developers/api.md from the text of src/embed/api.ts. No TypeScript parser is
-// needed: api.ts contains only declarations, each has a docstring, and the formatter keeps their indentation
+// Generates the body of docs/developers/api.md from the text of declarations.ts. No TypeScript parser is
+// needed: that text contains only declarations, each has a docstring, and the formatter keeps their indentation
 // uniform. The text is simply split at the docstrings.
 import { markdownTable } from "./markdown-table.ts";
 
@@ -59,8 +59,7 @@ const membersOf = (code: string): Declaration[] =>
   parseDeclarations(code.slice(code.indexOf("{") + 1, -1).replaceAll(/^ {2}/gm, ""));
 
 /** Returns a sentence that links to a parent and names its members. */
-function renderParent(type: string, all: readonly Declaration[]): string {
-  const parent = type.replace(/^AssumedPresent<(\w+)>$/, "$1");
+function renderParent(parent: string, all: readonly Declaration[]): string {
   const declaration = all.find(({ code }) => code.startsWith(`interface ${parent} `));
   if (declaration === undefined) return `Extends \`${parent}\`.`;
   const names = membersOf(declaration.code).map(({ code }) => nameOf(code));

@@ -2,6 +2,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { OTHER_LINES, spellings } from "../config/directives.ts";
+import { libraryDeclarations } from "./declarations.ts";
 
 const SOURCES = fileURLToPath(new URL("../embed", import.meta.url));
 
@@ -83,16 +84,17 @@ export async function buildEntries(outdir: string): Promise<void> {
 }
 
 /**
- * Each api.ts has only declarations, so it serves as a declaration file. Vitest runs the tests of a CommonJS project
+ * The sources of the API have only declarations, so they need no compiler. Vitest runs the tests of a CommonJS project
  * as ES modules, but TypeScript looks for CommonJS declarations there.
  */
 function writeDeclarations(outdir: string): void {
   const names = [...spellings(), ...OTHER_LINES].toSorted().map((name) => `\n  | "${name}"`);
-  for (const [entry, folder] of Object.entries({ index: ".", vitest: "vitest", intercept: "intercept" })) {
-    const text = readFileSync(`${SOURCES}/${folder}/api.ts`, "utf8").replace(
-      /(?<=type DirectiveName =) string/,
-      names.join(""),
-    );
+  const texts = {
+    index: libraryDeclarations().replace(/(?<=type DirectiveName =) string/, names.join("")),
+    vitest: readFileSync(`${SOURCES}/vitest/api.ts`, "utf8"),
+    intercept: readFileSync(`${SOURCES}/intercept/api.ts`, "utf8"),
+  };
+  for (const [entry, text] of Object.entries(texts)) {
     writeFileSync(`${outdir}/${entry}.d.ts`, text.replaceAll('"../api.ts"', '"./index.js"'));
     writeFileSync(`${outdir}/${entry}.d.cts`, text.replaceAll('"../api.ts"', '"./index.cjs"'));
   }

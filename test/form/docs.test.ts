@@ -5,6 +5,7 @@ import { execFileSync } from "node:child_process";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { apiReference } from "../../src/tooling/api-reference.ts";
+import { libraryDeclarations } from "../../src/tooling/declarations.ts";
 import { commandReference } from "../../src/tooling/command-reference.ts";
 import { commandTable } from "../../src/commands/families.ts";
 import { directiveTables } from "../../src/tooling/directive-reference.ts";
@@ -23,11 +24,11 @@ function generatedPart(page: string): string[] {
 }
 
 test("docs/developers/api.md is up to date; `bun run docs` regenerates it", () => {
-  expect(generatedPart("docs/developers/api.md")).toEqual(unpadded(apiReference(read("src/embed/api.ts"))));
+  expect(generatedPart("docs/developers/api.md")).toEqual(unpadded(apiReference(libraryDeclarations())));
 });
 
 test("the API reference has every declaration, member and docstring", () => {
-  const source = read("src/embed/api.ts");
+  const source = libraryDeclarations();
   const reference = apiReference(source);
   for (const [, name] of source.matchAll(/^export (?:declare )?\w+ (\w+)/gm))
     expect(reference).toContain(`### ${name}\n`);

@@ -7,7 +7,6 @@ import { formatAddress, hostOfListener } from "../../io/serving/addresses.ts";
 import { listenHttp } from "../../io/serving/http-listener.ts";
 import type { RawListener } from "../../io/transport/transport.ts";
 import { Log } from "../../io/serving/log.ts";
-import { StartError } from "../../io/serving/start-error.ts";
 import { openSockets } from "../../io/sockets.ts";
 import type { TlsListenOptions } from "../../io/tls/acceptor.ts";
 import { handshakeFailureLogger } from "../../io/tls/failure-log.ts";

@@ -66,8 +66,7 @@ export function sendIfAllowed(router: ShardRouter, row: Row, merge: Merge): void
       `ERR '${row.fullName}' runs on all shards: set 'fan_out: yes' in the proxy configuration to allow it`,
     );
   const { client, set } = router;
-  if (set.redirects === undefined || !coversKeyspace(row.command))
-    return sendToAllShards(router, row, merge);
+  if (set.redirects === undefined || !coversKeyspace(row.command)) return sendToAllShards(router, row, merge);
   const request = client.request();
   const pendingReply = client.reserveAwaitedReply();
   replyWith(pendingReply, coverCluster(router, request, merge, pendingReply));

@@ -5,7 +5,7 @@ import { existsSync, mkdirSync } from "node:fs";
 import { setImmediate } from "node:timers/promises";
 import { Cluster, Redis } from "ioredis";
 import { startCluster, startSentinels, startServer } from "../../../src/embed/index.ts";
-import type { BreakableNode, ClusterMember, EmbeddedCluster } from "../../../src/embed/index.ts";
+import type { NodeHandle, ClusterMember, EmbeddedCluster } from "../../../src/embed/index.ts";
 import { testUnderOtherRuntimes } from "../../support/embed/other-runtimes.ts";
 import { ask, Client, must } from "../../support/client.ts";
 import { clusterInfo, untilAgreed } from "../../support/cluster.ts";
@@ -54,7 +54,7 @@ async function untilNewOwner(
 }
 
 /** Waits until CLIENT LIST shows a client whose last command is `command`. */
-async function untilReceived(node: BreakableNode, command: string): Promise<void> {
+async function untilReceived(node: NodeHandle, command: string): Promise<void> {
   const isReceived = async (): Promise<boolean> =>
     String(await ask(node, "CLIENT", "LIST")).includes(`cmd=${command}`);
   await eventually(isReceived, `the node has received ${command}`);

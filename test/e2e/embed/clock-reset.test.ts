@@ -1,6 +1,6 @@
 // Tests `clock.reset()`: after a year of simulated time, running nodes return to real time and keep their timeouts.
 import { afterAll, afterEach, expect, test } from "bun:test";
-import { type BreakableNode, startCluster, startSentinels, startServer } from "../../../src/embed/index.ts";
+import { type NodeHandle, startCluster, startSentinels, startServer } from "../../../src/embed/index.ts";
 import { clock } from "../../../src/embed/nodes/clock.ts";
 import { ensureAhead } from "../../../src/io/clock.ts";
 import { replaceTime, type Time } from "../../../src/io/time/real-time.ts";
@@ -12,7 +12,7 @@ const YEAR_MS = 365 * 86_400_000;
 afterEach(clock.reset);
 afterAll(async () => await (await startServer()).stop()); // a start without running nodes also resets `steadyMs`
 
-async function fieldOf(node: BreakableNode, name: string): Promise<number> {
+async function fieldOf(node: NodeHandle, name: string): Promise<number> {
   return Number(new RegExp(`\\b${name}[:=](-?\\d+)`).exec(String(await node.command("INFO")))![1]);
 }
 

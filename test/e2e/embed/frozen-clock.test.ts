@@ -1,6 +1,6 @@
 // Tests `clock.freeze()` and `clock.follow()`: keys see the fake time, while timeouts and heartbeats keep running.
 import { afterAll, afterEach, describe, expect, jest, test } from "bun:test";
-import { type BreakableNode, startCluster, startServer } from "../../../src/embed/index.ts";
+import { type NodeHandle, startCluster, startServer } from "../../../src/embed/index.ts";
 import { clock } from "../../../src/embed/nodes/clock.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { eventually } from "../../support/eventually.ts";
@@ -15,7 +15,7 @@ afterEach(async () => {
 });
 afterAll(async () => await (await startServer()).stop()); // a start without running nodes also resets `steadyMs`
 
-const untilInfo = (node: BreakableNode, text: string): Promise<unknown> =>
+const untilInfo = (node: NodeHandle, text: string): Promise<unknown> =>
   eventually(async () => String(await node.command("INFO")).includes(text), `INFO has ${text}`);
 
 test("only an advance moves a frozen clock, and blocking commands time out in real time", async () => {

@@ -7,7 +7,6 @@ import { linkedProject } from "../../support/install/linked-project.ts";
 import { PINNED_RUNTIMES } from "../../support/install/runtime-versions.ts";
 import { freePort } from "../../support/ports.ts";
 import { run } from "../../support/process.ts";
-import { variants } from "../../support/repetitions.ts";
 import { askRestored } from "../../support/s3/opened-servers.ts";
 import { start } from "../../support/servers.ts";
 

@@ -1,8 +1,6 @@
 // Runs the server under Bun, Deno and Node.js. Servers under the three runtimes must form one cluster, and
 // must reply as redis-server does.
 import { beforeAll, describe, expect, test } from "bun:test";
-import { writeFileSync } from "node:fs";
-import { join } from "node:path";
 import { fileScope } from "../../support/cleanup.ts";
 import {
   createWithCli,
@@ -16,10 +14,9 @@ import { eventually } from "../../support/eventually.ts";
 import { manyClusters } from "../../support/embed/many-clusters.ts";
 import { freePorts } from "../../support/ports.ts";
 import { run } from "../../support/process.ts";
-import { longTest, repetitions, variants } from "../../support/repetitions.ts";
-import { type Runtime, RUNTIMES, SOURCE_MAIN } from "../../support/install/runtimes.ts";
-import { redisCli, ROOT, type Server, start, startSlotmesh } from "../../support/servers.ts";
-import { tempDir } from "../../support/temp.ts";
+import { repetitions, variants } from "../../support/repetitions.ts";
+import { type Runtime, RUNTIMES } from "../../support/install/runtimes.ts";
+import { redisCli, ROOT, type Server, startSlotmesh } from "../../support/servers.ts";
 
 const scope = fileScope();
 

@@ -178,7 +178,7 @@ test("independent shards refuse what the pool's hash tag does not confine", asyn
   for (const call of ["KEYS {b}*", "SORT {a} BY *", "SORT {a} GET {b}*", "SWAPDB 0 1"])
     expect(await run(tagged, call)).toMatch(REFUSAL);
   expect(await run(untagged, "KEYS {a}*")).toMatch(REFUSAL);
-    expect(await run(await open({ servers: servers.slice(1) }), "DBSIZE")).toBeNumber();
+  expect(await run(await open({ servers: servers.slice(1) }), "DBSIZE")).toBeNumber();
 });
 
 test("independent shards refuse an undeclared key that may belong to another shard", async () => {
@@ -196,5 +196,5 @@ test("independent shards refuse an undeclared key that may belong to another sha
   expect(await isRefused({ hash_tag: "{}" }, keys)).toEqual([false, false, true]);
   expect(await isRefused({}, keys)).toEqual([false, true, true]);
   for (const server of [first, second]) expect(await server.command("EXISTS", "{b}")).toBe(0);
-    expect(await isRefused({ servers: servers.slice(1) }, keys)).toEqual([false, false, false]);
+  expect(await isRefused({ servers: servers.slice(1) }, keys)).toEqual([false, false, false]);
 });

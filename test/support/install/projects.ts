@@ -272,8 +272,6 @@ export const mocked = (real: EmbeddedServer): EmbeddedServer => ({ ...real, comm
 export const replyError = (error: unknown): ReplyError | undefined => (error instanceof ReplyError ? error : undefined);
 
 export const frozen: Promise<void> = intercepting.clock.freeze();
-export const ownClock: EmbeddedServer["clock"] = { advance: async () => {}, reset: async () => {}, now: () => 0 };
-export const firstSlot = (move: Parameters<EmbeddedCluster["reshard"]>[0]): number => move.slots[0].start;
 // @ts-expect-error the method has no parameter
 void intercepting.clock.freeze("yesterday");
 `;

@@ -2,7 +2,7 @@
 // process can be either Redis or slotmesh.
 import { symlinkSync } from "node:fs";
 import { join } from "node:path";
-import type { BreakableNode } from "../../../src/embed/api.ts";
+import type { NodeHandle } from "../../../src/embed/api.ts";
 import type { Scope } from "../cleanup.ts";
 import { Client } from "../client.ts";
 import { eventually } from "../eventually.ts";
@@ -152,7 +152,7 @@ export async function shortenTilt(
  * Makes an embedded sentinel promote the only replica of `MASTER`, and waits until it has switched to that replica.
  * A stall of the process would otherwise suspend the failover with TILT mode, or abort it for lack of a fresh replica.
  */
-export async function forceFailover({ command }: BreakableNode, replicaPort: number): Promise<void> {
+export async function forceFailover({ command }: NodeHandle, replicaPort: number): Promise<void> {
   await command("SENTINEL", "DEBUG", "tilt-period", 100);
   const hasSwitched = async (): Promise<boolean> => {
     const fields = String(await command("SENTINEL", "MASTER", MASTER));

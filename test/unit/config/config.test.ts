@@ -292,7 +292,10 @@ describe("configuration at startup", () => {
     ["replicaof 127.0.0.1 99999", "Invalid master port"],
     ["logfile 'a", "Unbalanced quotes in configuration line"],
     ["loadmodule x", "loadable modules are not supported"],
-    ["refuse-partial no", "a script that needs the keys of several shards always fails: remove 'refuse-partial', and send commands such as KEYS outside the script"],
+    [
+      "refuse-partial no",
+      "a script that needs the keys of several shards always fails: remove 'refuse-partial', and send commands such as KEYS outside the script",
+    ],
     ["rename-command GET", "Bad directive or wrong number of arguments"],
     ["rename-comand GET x", "Bad directive or wrong number of arguments: did you mean 'rename-command'?"],
     [

@@ -129,7 +129,10 @@ test.each([
   ["", "proxy.yml: the file defines no pool"],
   ["a: [", "proxy.yml, line 1: "],
   ["a:", "proxy.yml, line 1: the pool a has no settings"],
-  [pool("refuse_partial: false"), "proxy.yml, line 3: the proxy always refuses an answer that would miss a shard: remove 'refuse_partial'"],
+  [
+    pool("refuse_partial: false"),
+    "proxy.yml, line 3: the proxy always refuses an answer that would miss a shard: remove 'refuse_partial'",
+  ],
   [pool("hashh: md5"), "proxy.yml, line 3: unknown setting 'hashh': did you mean 'hash'?"],
   [pool("server_conections: 2"), "did you mean 'server_connections'?"],
   [pool("hash: sha9"), "proxy.yml, line 3: 'hash' must be one of one_at_a_time, "],

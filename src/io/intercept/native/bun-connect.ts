@@ -2,13 +2,7 @@
 import { threadState } from "../../thread-state.ts";
 import { Gateway, type GatewayAccess, greetingFor } from "../gateway.ts";
 import { defineValue, patch } from "../patch.ts";
-import {
-  findRoute,
-  LOOPBACK,
-  originalHost,
-  table,
-  originalHostOption,
-} from "../routes.ts";
+import { findRoute, LOOPBACK, originalHost, table, originalHostOption } from "../routes.ts";
 import { type Destination, OutputWatch } from "../unhandled.ts";
 
 type Options = Bun.TCPSocketConnectOptions & { readonly unix?: string; readonly host?: string };

@@ -8,13 +8,7 @@ import { builtin } from "../../runtime.ts";
 import { threadState } from "../../thread-state.ts";
 import { gatewayUrlFor } from "../gateway.ts";
 import { patch } from "../patch.ts";
-import {
-  findRoute,
-  originalHost,
-  ownListeners,
-  type Route,
-  table,
-} from "../routes.ts";
+import { findRoute, originalHost, ownListeners, type Route, table } from "../routes.ts";
 import { reportRequest, reportUnhandled } from "../unhandled.ts";
 import { bunGateway } from "./bun-connect.ts";
 

@@ -37,10 +37,9 @@ export class PartialCalls {
   /** Call while the argv table has the script's request. */
   begin(client: ClientConnection, keysAt: number, keyCount: number): void {
     const isIndependent = client.sharding === "tag" || client.sharding === "key";
-    this.#declared =
-      isIndependent
-        ? new Set(Array.from({ length: keyCount }, (_, i) => this.#groupOf(client, keysAt + i)))
-        : undefined;
+    this.#declared = isIndependent
+      ? new Set(Array.from({ length: keyCount }, (_, i) => this.#groupOf(client, keysAt + i)))
+      : undefined;
   }
 
   /** Returns a value that two keys share only if the proxy assigns them to the same shard. */
@@ -70,8 +69,7 @@ export class PartialCalls {
     if (sharding === undefined || sharding === "unchecked" || this.#isSuspect[id] === 0) return undefined;
     const { args, keys, router, table } = this.parts;
     const row = table.rows[id]!;
-    if (sharding === "slot" && this.#isWholeInCluster(client, row))
-      return undefined;
+    if (sharding === "slot" && this.#isWholeInCluster(client, row)) return undefined;
     const isConfined = (index: number | undefined): boolean => {
       if (index === undefined || !hasFixedSlot(args.bytes(index))) return false;
       const slot = keys.slotOf(args.at(index));

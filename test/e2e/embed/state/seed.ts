@@ -1,5 +1,5 @@
 // Data of every kind for the tests of `snapshot()` and `restore()`.
-import type { BreakableNode, EmbeddedDeployment } from "../../../../src/embed/index.ts";
+import type { NodeHandle, EmbeddedDeployment } from "../../../../src/embed/index.ts";
 
 export const DEBUGGABLE = { "enable-debug-command": true };
 export const LIBRARY = "#!lua name=l\nredis.register_function('f', function() return 1 end)";
@@ -27,7 +27,7 @@ export async function seed({ command }: EmbeddedDeployment): Promise<void> {
 }
 
 /** Everything about a node that a snapshot covers, except settings. */
-export const describeNode = ({ command }: BreakableNode): Promise<unknown> =>
+export const describeNode = ({ command }: NodeHandle): Promise<unknown> =>
   Promise.all([
     command("DEBUG", "DIGEST"),
     command("DBSIZE"),
@@ -35,5 +35,5 @@ export const describeNode = ({ command }: BreakableNode): Promise<unknown> =>
     command("ACL", "LIST"),
   ]);
 
-export const describeNodes = (nodes: readonly BreakableNode[]): Promise<unknown[]> =>
+export const describeNodes = (nodes: readonly NodeHandle[]): Promise<unknown[]> =>
   Promise.all(nodes.map(describeNode));

@@ -1,15 +1,15 @@
 // Tests `reset()` on a Sentinel set.
 import { afterAll, beforeAll, expect, test } from "bun:test";
-import { type BreakableNode, type EmbeddedSentinels, startSentinels } from "../../../../src/embed/index.ts";
+import { type NodeHandle, type EmbeddedSentinels, startSentinels } from "../../../../src/embed/index.ts";
 import { ask, Client, must } from "../../../support/client.ts";
 import { info } from "../../../support/cluster.ts";
 import { eventually } from "../../../support/eventually.ts";
 import { forceFailover } from "../../../support/replication/sentinels.ts";
 
 let set: EmbeddedSentinels;
-let master: BreakableNode;
-let replica: BreakableNode;
-let sentinel: BreakableNode;
+let master: NodeHandle;
+let replica: NodeHandle;
+let sentinel: NodeHandle;
 let fresh: unknown;
 
 beforeAll(async () => {
@@ -19,13 +19,13 @@ beforeAll(async () => {
 });
 afterAll(() => set.stop());
 
-async function describeSentinel(node: BreakableNode): Promise<unknown> {
+async function describeSentinel(node: NodeHandle): Promise<unknown> {
   const masters = (await ask(node, "SENTINEL", "MASTERS")) as string[][];
   const names = ["name", "port", "quorum", "config-epoch", "num-slaves", "num-other-sentinels"];
   return masters.map((fields) => names.map((name) => fields[fields.indexOf(name) + 1]));
 }
 
-async function describeServer(node: BreakableNode): Promise<unknown> {
+async function describeServer(node: NodeHandle): Promise<unknown> {
   const { role, master_link_status } = await info(node.port, "replication");
   return [role, master_link_status, await ask(node, "DBSIZE"), await ask(node, "CONFIG", "GET", "*")];
 }

@@ -12,10 +12,16 @@ import { CHANNEL, failOver, feedOf, NOTIFYING, SET, subscribe } from "./support/
 import { keyIn } from "./support/testbed.ts";
 
 /** A reload with another user replaces the proxy's connections to the shards. */
-const OTHER_LOGIN = { redis_user: "other", redis_auth: "secret", users: { default: "on nopass ~* &* +@all" } };
+const OTHER_LOGIN = {
+  redis_user: "other",
+  redis_auth: "secret",
+  users: { default: "on nopass ~* &* +@all" },
+};
 
 const addOtherUser = ({ servers }: Cluster): Promise<unknown> =>
-  Promise.all(servers.map((server) => server.must("ACL", "SETUSER", "other", "on", ">secret", "~*", "&*", "+@all")));
+  Promise.all(
+    servers.map((server) => server.must("ACL", "SETUSER", "other", "on", ">secret", "~*", "&*", "+@all")),
+  );
 
 /** Publishes numbers during the change, and for two seconds afterwards. Returns them. */
 async function publishDuring(
