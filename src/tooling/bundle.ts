@@ -7,7 +7,7 @@ import { decode, encode, type SourceMapSegment } from "@jridgewell/sourcemap-cod
 import { withDeferredModules } from "./deferred-modules.ts";
 import { compressed, replaceModule, withEmbeddedFiles } from "./embedded-files.ts";
 import { writeLibraryFiles } from "./library-files.ts";
-import { escapeToAscii, tuneForV8, withUsedMetricTypes } from "./load-time.ts";
+import { escapeToAscii, tuneForV8 } from "./load-time.ts";
 import { NOTICES_FILE, thirdPartyNotices } from "./notices.ts";
 import { buildPage } from "./page.ts";
 import { buildEntries } from "./entries.ts";
@@ -82,7 +82,7 @@ function withRuntimeGlobals(banner = ""): Pick<Bun.BuildConfig, "banner" | "defi
   };
 }
 
-const PLUGINS = [...withEmbeddedFiles(embedAsAsset), withPortableRequire, withUsedMetricTypes];
+const PLUGINS = [...withEmbeddedFiles(embedAsAsset), withPortableRequire];
 
 /**
  * The output is not minified. Stack traces then have function names without a source map, and Node prints the

@@ -2,24 +2,6 @@
 // with the amount of code, including code that never runs. `bun bench start` measures it.
 import { readFileSync, writeFileSync } from "node:fs";
 
-const PROM_CLIENT = /[\\/]prom-client[\\/]index\.js$/;
-
-/**
- * A bundler plugin that reduces prom-client to the classes that metrics/exposition.ts uses, a sixth of its code.
- * The bundler cannot remove the unused exports of a CommonJS package. This saves 130 KB per bundle, but no time.
- */
-export const withUsedMetricTypes: Bun.BunPlugin = {
-  name: "used-metric-types",
-  setup(build) {
-    build.onLoad({ filter: PROM_CLIENT }, () => ({
-      loader: "js",
-      contents: ["Counter", "Gauge", "Registry"]
-        .map((name) => `exports.${name} = require("./lib/${name.toLowerCase()}");`)
-        .join("\n"),
-    }));
-  },
-};
-
 const escapeUnit = (unit: string): string => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`;
 
 /** Returns `code` in ASCII. Throws if an escape would change the meaning, as it does in `String.raw`. */

@@ -17,7 +17,7 @@ const ON_DEMAND = [
   /^src\/(cli|copy|http|monitor|proxy)\//,
   /^src\/admin\/(doctor|placement)\//,
   /^src\/server\/sentinel\//,
-  /^(@peculiar\/|asn1js|prom-client|re2js|valibot|yaml)/,
+  /^(@peculiar\/|asn1js|@prometheus-io\/|re2js|valibot|yaml)/,
 ];
 
 /** Returns each module that importing `entry` initializes, with one module that imports it. */

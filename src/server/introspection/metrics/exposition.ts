@@ -1,5 +1,5 @@
 // Renders samples in the Prometheus text format.
-import type { Registry } from "prom-client";
+import type { Registry } from "@prometheus-io/client";
 import { helpText } from "./names.ts";
 
 export type Labels = Readonly<Record<string, string>>;
@@ -16,8 +16,10 @@ export interface Sample {
 export async function expose(
   samples: readonly Sample[],
 ): Promise<{ readonly text: string; readonly type: string }> {
-  // Loaded by the first scrape. A bundle contains only these three classes (see src/tooling/load-time.ts).
-  const { Counter, Gauge, Registry } = await import("prom-client");
+  // Loaded by the first scrape. The package's index would also load node:https and open a BroadcastChannel.
+  const { default: Counter } = await import("@prometheus-io/client/lib/counter.js");
+  const { default: Gauge } = await import("@prometheus-io/client/lib/gauge.js");
+  const { default: Registry } = await import("@prometheus-io/client/lib/registry.js");
   const registry = new Registry();
   for (const { name, value, labels, isCounter } of samples) {
     const options = {
