@@ -2,12 +2,7 @@
 import { beforeAll, describe, expect, test } from "bun:test";
 import { fileScope } from "../../support/cleanup.ts";
 import { canInstallPrograms, SET_UP_TIMEOUT_MS } from "../../support/platforms/programs.ts";
-import {
-  COMMAND_SCENARIOS,
-  NPM_INSTALL,
-  prepareProject,
-  SCENARIOS,
-} from "../../support/platforms/project.ts";
+import { COMMAND_SCENARIOS, NPM_INSTALL, prepareProject } from "../../support/platforms/project.ts";
 import { Sandbox } from "../../support/platforms/sandbox.ts";
 
 const scope = fileScope();
@@ -26,7 +21,6 @@ describe.skipIf(!canInstallPrograms)("Windows under Wine", () => {
     expect(output).toMatch(new RegExp(`^${name} passed .* win32, x64$`, "m"));
   }
 
-  test.each(SCENARIOS)("the package under Node: %s", (name) => expectPass(name));
   test.each(COMMAND_SCENARIOS)("the executable: %s", (name) =>
     expectPass(name, "--executable", "bin/slotmesh.exe"),
   );

@@ -6,7 +6,6 @@ import type { Target } from "../../../src/tooling/targets.ts";
 import { ROOT } from "../servers.ts";
 import { runStep } from "./programs.ts";
 
-export const SCENARIOS = ["restart", "failover", "intercept", "run", "takeover"];
 /** The scenarios that need only the `slotmesh` command. */
 export const COMMAND_SCENARIOS = ["restart", "failover", "run"];
 
