@@ -30,7 +30,7 @@ import { startTimeout } from "./time/real-time.ts";
  * on the entry, and then the inode of the folder's parent. Where the previous release has no flock, it writes a 0, or makes
  * the socket itself the entry, with the ending `.sock`.
  */
-const NAME = /^([a-z.]+)-(\d+)-(\d+)-([\da-f]{1,12})([01])?([\da-f]*)\.(?:sock|ref)$/;
+const NAME = /^([a-z.]+)-(\d+)-(\d+)-([\da-f]{12})([01])([\da-f]*)\.(?:sock|ref)$/;
 const IS_WINDOWS = process.platform === "win32";
 const SOCKET_PREFIX = "slotmesh-";
 const MAX_SOCKET_PATH_BYTES = 107;

@@ -34,7 +34,8 @@ test("competing candidates own the lock one at a time", async () => {
 
 test("stale entries do not keep the lock, and other files are not deleted", async () => {
   const folder = tempDir(scope);
-  for (const name of ["test-1-0-ab.sock", "test-1-0-cd.ref", "notes"]) writeFileSync(`${folder}/${name}`, "");
+  for (const name of ["test-1-0-0123456789ab0.sock", "test-1-0-0123456789cd0.ref", "notes"])
+    writeFileSync(`${folder}/${name}`, "");
   const lock = await lockDirectory(folder, "test");
   if (lock.kind !== "owned") throw new Error("the lock is taken");
   lock.removeStaleEntries();
