@@ -5,7 +5,6 @@ import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { withEmbeddedFiles } from "./embedded-files.ts";
-import { withUsedMetricTypes } from "./load-time.ts";
 import { withAdHocSignature } from "./mach-o-signature.ts";
 import { NOTICES_FILE, thirdPartyNotices } from "./notices.ts";
 import { buildPage } from "./page.ts";
@@ -34,7 +33,7 @@ export async function buildExecutable(outfile: string, target?: Target): Promise
     bytecode: true,
     format: "cjs",
     metafile: true,
-    plugins: [...withEmbeddedFiles(embedAsLiteral), withUsedMetricTypes],
+    plugins: [...withEmbeddedFiles(embedAsLiteral)],
   });
   if ((target ?? `${process.platform}-${process.arch}`) === "darwin-x64")
     writeFileSync(outfile, withAdHocSignature(readFileSync(outfile)));
