@@ -6,6 +6,7 @@ import type { Library, LibraryFunction } from "./library.ts";
 export class Catalogue {
   readonly #libraries = new Map<string, Library>();
   readonly #functions = new Map<string, LibraryFunction>();
+  #codeBytes = 0;
 
   get libraries(): Iterable<Library> {
     return this.#libraries.values();
@@ -21,9 +22,7 @@ export class Catalogue {
 
   /** Total size of the source code of all libraries. */
   get codeBytes(): number {
-    let total = 0;
-    for (const { code } of this.#libraries.values()) total += code.length;
-    return total;
+    return this.#codeBytes;
   }
 
   library(name: string): Library | undefined {
@@ -60,12 +59,14 @@ export class Catalogue {
     return replaced;
   }
 
-  remove({ name, functions }: Library): void {
+  remove({ name, code, functions }: Library): void {
+    this.#codeBytes -= code.length;
     this.#libraries.delete(name);
     for (const key of functions.keys()) this.#functions.delete(key.toLowerCase());
   }
 
   #link(library: Library): void {
+    this.#codeBytes += library.code.length;
     this.#libraries.set(library.name, library);
     for (const [name, entry] of library.functions) this.#functions.set(name.toLowerCase(), entry);
   }

@@ -3,7 +3,7 @@
 //
 // Each `cjson` table, including those from `cjson.new`, has its own options. They are stored in a userdata block that
 // the table's functions share, so Lua frees the block together with the table.
-import { LUA_TBOOLEAN, LUA_TNIL, type Pointer, upvalueIndex } from "../lua/c-api.ts";
+import { LUA_REGISTRYINDEX, LUA_TBOOLEAN, LUA_TNIL, type Pointer, upvalueIndex } from "../lua/c-api.ts";
 import type { HostFunction, Lua } from "../lua/lua.ts";
 import { raiseArgumentError, toInt } from "./arguments.ts";
 
@@ -21,6 +21,7 @@ const OPTIONS = {
   keepBuffer: { at: 6, defaultValue: 1 },
   decodeMaxDepth: { at: 7, defaultValue: 1000 },
   decodeInvalidNumbers: { at: 8, defaultValue: 1 },
+  decodeMarksArrays: { at: 9, defaultValue: 0 },
 } as const;
 
 type JsonOption = (typeof OPTIONS)[keyof typeof OPTIONS];
@@ -36,9 +37,23 @@ function setOption(lua: Lua, block: Pointer, { at }: JsonOption, value: number):
   lua.u32[(block >>> 2) + at] = value;
 }
 
+/** Replaces the table on top of the stack with a read-only one. */
+export type Protect = (L: Pointer) => void;
+
+/** Creates the metatable that marks decoded arrays, and returns its registry reference. */
+function createArrayMetatable(lua: Lua, protect: Protect): number {
+  const { api, state } = lua;
+  api.lua_createtable(state, 0, 1);
+  api.lua_pushboolean(state, 1);
+  api.lua_setfield(state, -2, lua.name("__is_cjson_array"));
+  protect(state);
+  return api.luaL_ref(state, LUA_REGISTRYINDEX);
+}
+
 /** Returns a function that pushes a new `cjson` table. */
-export function jsonLibrary(lua: Lua): (L: Pointer) => void {
+export function jsonLibrary(lua: Lua, protect: Protect): (L: Pointer) => void {
   const { api } = lua;
+  const arrayMetatable = createArrayMetatable(lua, protect);
   /** Returns the address of the options block of the `cjson` table that the running function belongs to. */
   const optionsOf = (L: Pointer): Pointer => api.lua_touserdata(L, upvalueIndex(1));
 
@@ -57,6 +72,7 @@ export function jsonLibrary(lua: Lua): (L: Pointer) => void {
     };
 
   const functions: Record<string, HostFunction> = {
+    decode_array_with_array_mt: withOptionalArgument((L) => enumOption(L, 1, OPTIONS.decodeMarksArrays)),
     encode_sparse_array(L) {
       beginSetter(L, 3);
       enumOption(L, 1, OPTIONS.sparseConvert);
@@ -125,7 +141,8 @@ export function jsonLibrary(lua: Lua): (L: Pointer) => void {
     for (const setting of Object.values(OPTIONS)) setOption(lua, options, setting, setting.defaultValue);
     for (const [name, at] of Object.entries(routines)) {
       api.lua_pushvalue(L, -1);
-      api.lua_pushcclosure(L, at, 1);
+      api.lua_rawgeti(L, LUA_REGISTRYINDEX, arrayMetatable);
+      api.lua_pushcclosure(L, at, 2);
       api.lua_setfield(L, -3, lua.name(name));
     }
     for (const { name, at } of indexes) {

@@ -4,14 +4,14 @@
 import { LUA_GLOBALSINDEX, type Pointer } from "../lua/c-api.ts";
 import type { HostFunction, Lua } from "../lua/lua.ts";
 import { bitFunctions } from "./bit.ts";
-import { jsonLibrary } from "./json.ts";
+import { jsonLibrary, type Protect } from "./json.ts";
 import { pushMsgpackLibrary } from "./msgpack.ts";
 import { Output } from "./output.ts";
 import { structFunctions } from "./struct/library.ts";
 import { Values } from "./values.ts";
 
 /** Sets the four libraries as globals. */
-export function openLibraries(lua: Lua, L: Pointer): void {
+export function openLibraries(lua: Lua, L: Pointer, protect: Protect): void {
   const { api } = lua;
   const values = new Values(lua);
   const open = (name: string, functions: Record<string, HostFunction>): void => {
@@ -19,7 +19,7 @@ export function openLibraries(lua: Lua, L: Pointer): void {
     for (const [field, run] of Object.entries(functions)) lua.register(L, field, run);
     api.lua_setfield(L, LUA_GLOBALSINDEX, lua.name(name));
   };
-  jsonLibrary(lua)(L);
+  jsonLibrary(lua, protect)(L);
   api.lua_setfield(L, LUA_GLOBALSINDEX, lua.name("cjson"));
   open("struct", structFunctions(lua, values, new Output(lua)));
   pushMsgpackLibrary(lua, L);

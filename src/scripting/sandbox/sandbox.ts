@@ -91,7 +91,8 @@ export class Sandbox {
     api.luaopen_table(state);
     api.luaopen_string(state);
     api.luaopen_math(state);
-    openLibraries(lua, state);
+    this.#tables = new ReadOnlyTables(lua);
+    openLibraries(lua, state, (L) => this.#tables.protect(L));
     api.lua_settop(state, 0);
     api.lua_pushvalue(state, LUA_GLOBALSINDEX);
     for (const name of REMOVED) {
@@ -108,7 +109,6 @@ export class Sandbox {
     api.lua_setfield(state, GLOBALS, lua.name("pcall"));
     api.lua_settop(state, GLOBALS);
     fill(lua, state);
-    this.#tables = new ReadOnlyTables(lua);
     this.#lock(state);
     api.lua_pushvalue(state, GLOBALS);
     this.#globals = api.luaL_ref(state, LUA_REGISTRYINDEX);
@@ -357,7 +357,7 @@ export class Sandbox {
     const { api, state } = lua;
     if (api.lua_type(L, -1) !== LUA_TTABLE)
       return { text: `ERR ${this.#errorToString(L)}`, isCounted: false };
-    const error = { text: "ERR the script raised a table without err", isCounted: false };
+    const error = { text: "ERR unknown error", isCounted: false };
     const takeText = (at: Pointer): void => {
       const bytes = lua.readBytes(at, -1);
       if (bytes !== undefined) error.text = lineText(beforeNul(bytes));

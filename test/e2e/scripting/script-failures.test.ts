@@ -118,7 +118,7 @@ describe.each(variants(["bun", "node"] as const, 0))("under %s", (runtime) => {
     ["return {unpack({1,2,3},0,2147483647)}", /too many results to unpack/],
     ["return {unpack({1,2,3},-2147483648,2147483647)}", /too many results to unpack/],
     ["return {unpack({1,2,3},-2147483647)}", /too many results to unpack/],
-    ["error(_G)", /^-ERR the script raised a table without err/],
+    ["error(_G)", /^-ERR unknown error/],
     ["error(setmetatable({}, {__index = function() error('again') end}))", /without err/],
     ["error(setmetatable({}, {__index = {err = 'MINE inherited'}}))", /^-MINE inherited/],
     ["redis.log(0/0, 'text')", /Invalid log level/],

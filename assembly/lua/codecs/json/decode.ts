@@ -5,6 +5,7 @@ import { lua_checkstack, lua_createtable, luaL_checklstring } from "../../interp
 import { Message } from "../message";
 import { appendElement, setField } from "../tables";
 import { argument, argumentCount, STACK_SLOTS } from "../values";
+import { markAsArray } from "./arraymark";
 import { Options } from "./options";
 import { Token, Tokens } from "./tokens";
 
@@ -21,21 +22,22 @@ export function decode(L: usize): i32 {
     Message.begin("JSON parser does not support UTF-16 or UTF-32").raise(L);
   const options = Options.of(L);
   const tokens = Tokens.begin(L, text, length, options.decodeInvalidNumbers != 0);
-  readDocument(tokens, options.decodeMaxDepth);
+  readDocument(tokens, options);
   const last = tokens.next();
   if (last != Token.End) tokens.raiseUnexpected("the end", last);
   return 1;
 }
 
 /** Pushes the first value of the input. Each iteration starts with the first token of a value. */
-function readDocument(tokens: Tokens, maxDepth: i32): void {
+function readDocument(tokens: Tokens, options: Options): void {
   let depth = 0;
   let index = OBJECT; // the index of the current element in the innermost table
   let token = tokens.next();
   while (true) {
     if (token == Token.ObjectBegin || token == Token.ArrayBegin) {
       const isObject = token == Token.ObjectBegin;
-      pushTable(tokens, isObject, depth + 1, maxDepth);
+      pushTable(tokens, isObject, depth + 1, options.decodeMaxDepth);
+      if (!isObject && options.decodeMarksArrays != 0) markAsArray(tokens.L);
       token = tokens.next();
       if (token != (isObject ? Token.ObjectEnd : Token.ArrayEnd)) {
         store<u32>(OUTER_INDEXES + 4 * depth++, index);

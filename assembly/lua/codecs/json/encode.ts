@@ -5,12 +5,13 @@ import { writeNumber } from "../../numbers";
 import { Message } from "../message";
 import { Output } from "../output";
 import { argument, argumentCount, STACK_SLOTS, Table, Type, Value } from "../values";
+import { isMarkedAsArray, lengthOf } from "./arraymark";
 import * as Char from "./characters";
 import { InvalidNumbers, Options } from "./options";
 import { writeString } from "./strings";
 
 /** The `length` of a table that is encoded as an object. */
-const OBJECT: u32 = 0;
+const OBJECT: u32 = u32.MAX_VALUE;
 const LEVEL_BYTES: u32 = 16;
 /** One `Level` for each depth. Depth 0 stands for the document. */
 const LEVELS: usize = memory.data(LEVEL_BYTES * STACK_SLOTS, 4);
@@ -56,7 +57,8 @@ function openTable(output: Output, options: Options, table: Table, depth: i32): 
     Message.begin("Cannot serialise, excessive nesting (").integer(depth).text(")").raise(output.L);
   const level = Level.at(depth);
   level.table = table;
-  level.length = arrayLength(output.L, options, table);
+  const isMarked = table.metatable != 0 && isMarkedAsArray(table);
+  level.length = isMarked ? lengthOf(output.L, table) : arrayLength(output.L, options, table);
   level.position = 0;
   level.slots = slots + (level.length == OBJECT ? 2 : 1);
   output.byte(level.length == OBJECT ? Char.OBJECT_BEGIN : Char.ARRAY_BEGIN);
@@ -84,7 +86,8 @@ function arrayLength(L: usize, options: Options, table: Table): u32 {
     count++;
   }
   const ratio = options.sparseRatio;
-  if (ratio == 0 || largest <= count * ratio || largest <= options.sparseSafe) return max(largest, 0);
+  if (ratio == 0 || largest <= count * ratio || largest <= options.sparseSafe)
+    return largest > 0 ? largest : OBJECT;
   if (options.sparseConvert == 0) raiseUnsupported(L, Type.Table, "excessively sparse array");
   return OBJECT;
 }

@@ -8,7 +8,7 @@ export const enum InvalidNumbers {
   WriteNull,
 }
 
-/** A userdata block of nine 32-bit words. */
+/** A userdata block of ten 32-bit words. */
 @unmanaged
 export class Options {
   sparseConvert: i32;
@@ -20,6 +20,7 @@ export class Options {
   keepBuffer: i32;
   decodeMaxDepth: i32;
   decodeInvalidNumbers: i32;
+  decodeMarksArrays: i32;
 
   /** Returns the options of the running function, which are its first upvalue. */
   static of(L: usize): Options {
