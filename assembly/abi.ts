@@ -327,6 +327,10 @@ export const CLASS_ZSET = 0xa00;
 export const CLASS_STREAM = 0xb00;
 /** The events of the data types that are modules in Redis. */
 export const CLASS_MODULE = 0xc00;
+/** The events of these three classes accompany a modification, and have the EVENT_NOTIFY_ONLY bit. */
+export const CLASS_OVERWRITTEN = 0xd00;
+export const CLASS_TYPE_CHANGED = 0xe00;
+export const CLASS_FIELD = 0xf00;
 /** Like CLASS_MODIFIED, for the keys in the Bloom filter of the class (keyspace/keyfilter.ts). */
 export const CLASS_WATCHED = 0x1c00;
 export const CLASS_TRACKED = 0x1d00;
@@ -452,6 +456,10 @@ export const EVENT_TS_CREATERULE_SRC = 0xc17;
 export const EVENT_TS_CREATERULE_DEST = 0xc18;
 export const EVENT_TS_DELETERULE_SRC = 0xc19;
 export const EVENT_TS_DELETERULE_DEST = 0xc1a;
+export const EVENT_OVERWRITTEN = 0xd80;
+export const EVENT_TYPE_CHANGED = 0xe80;
+/** Has a field in place of the key. The next event of CLASS_HASH concerns this field. */
+export const EVENT_FIELD = 0xf80;
 
 // --- Lookup modes for TypeScript command handlers ----------------------------------------------------------
 /** Updates neither the hit and miss counters nor the access clock. */

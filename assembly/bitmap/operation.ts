@@ -12,6 +12,7 @@ import { slotOf } from "../base/crc16";
 import { Entry, createEntry, isString, stringBytes, stringLength } from "../table/entry";
 import { isHll } from "../hyperloglog/propagate";
 import { Events } from "../keyspace/events";
+import { Overwrite } from "../keyspace/overwrites";
 import { lookupRead, lookupWrite } from "../keyspace/expiry";
 import { alloc, free } from "../heap/heap";
 import { MAX_LINE_BYTES, Reply, replyInteger } from "../wire/reply";
@@ -102,9 +103,11 @@ function storeCombined(operation: u32, sources: usize, count: u32, length: u32):
     return 1;
   }
   const old = lookupWrite(slot, key, keyLength);
+  const oldType = Overwrite.typeOf(old);
   if (old != 0 && canOverwriteInPlace(old, length, sources, count)) {
     Entry.setEncoding(old, ENCODING_RAW);
     combine(operation, Entry.value(old), length, sources, count);
+    Overwrite.report(oldType, TYPE_STRING, key, keyLength);
     Events.changed(EVENT_SET, key, keyLength);
     return 1;
   }
@@ -119,6 +122,7 @@ function storeCombined(operation: u32, sources: usize, count: u32, length: u32):
     free(fresh);
     return REFUSED_OUT_OF_MEMORY;
   }
+  Overwrite.report(oldType, TYPE_STRING, key, keyLength);
   Events.changed(EVENT_SET, key, keyLength);
   return 1;
 }

@@ -46,6 +46,7 @@ export function hincrby(): i32 {
   if (by < 0 ? sum > value : sum < value) return REFUSED_OVERFLOW;
   const isOptional = FieldReport.isOptional(entry);
   if (!putSum(entry, DIGITS, render(sum, DIGITS))) return REFUSED_OUT_OF_MEMORY;
+  FieldReport.name(2);
   FieldReport.send(EVENT_HINCRBY, isOptional, 2);
   replyInteger(sum);
   return 1;
@@ -67,6 +68,7 @@ export function hincrbyfloat(): i32 {
   const entry = lookupWrite(Args.slot(), Args.ptr(1), Args.length(1));
   const isOptional = FieldReport.isOptional(entry);
   if (!putSum(entry, SUM, length)) return REFUSED_OUT_OF_MEMORY;
+  FieldReport.name(2);
   FieldReport.send(EVENT_HINCRBYFLOAT, isOptional, 2);
   replyBulk(SUM, length);
   Record.request(4);

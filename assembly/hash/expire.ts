@@ -11,6 +11,7 @@ import { replyArray, replyBulk, replyInteger, replyNull } from "../wire/reply";
 import { prepareForExpiry } from "./convert";
 import { LazyExpiry, countAsExpired } from "./expired";
 import { AS_HDEL, AS_HPERSIST, AS_HPEXPIREAT, Propagation } from "./propagate";
+import { FieldReport } from "./report";
 import {
   GT,
   LT,
@@ -112,6 +113,7 @@ function prepare(flags: u32, deletes: bool): bool {
   if (!reserveFieldReplies(gets ? valueBytes() : 0)) return false;
   if (hash == 0 || Request.atMs == KEEP_TIME) return true;
   if (!Propagation.begin(deletes ? AS_HDEL : Request.hasTime() ? AS_HPEXPIREAT : AS_HPERSIST)) return false;
+  if (!FieldReport.reserveNames(Request.from, Request.to)) return false;
   if ((flags & CONVERTS) == 0) return true;
   const atMs = deletes ? NEVER : Request.atMs;
   if (atMs != NEVER && !hasRoomForTimes(hash, Request.from, Request.to)) return false;
@@ -146,6 +148,7 @@ function changeFields(repliesValues: bool, deletes: bool): i32 {
     if (!repliesValues) replyInteger(outcome);
     if (outcome < UPDATED) continue;
     Propagation.add(i);
+    FieldReport.name(i);
     changed++;
   }
   return changed;

@@ -3,16 +3,17 @@
 // Each deleted field is recorded as an event, followed by one event for the key. The host propagates these
 // events as one HDEL. A read or the active cycle only hides an expired field if the node must keep expired
 // data, or if the hash is partly serialised.
-import { EVENT_FIELD_EXPIRED, EVENT_HEXPIRED, EVENT_LAST_FIELD_EXPIRED, STATE_DB } from "../abi";
+import { EVENT_FIELD, EVENT_FIELD_EXPIRED, EVENT_HEXPIRED, EVENT_LAST_FIELD_EXPIRED, STATE_DB } from "../abi";
 import { slotOf } from "../base/crc16";
 import { currentMs, liveFromMs } from "../base/fieldtime";
 import { Listpack } from "../formats/listpack";
 import { NewAddress } from "../heap/heap";
-import { record } from "../keyspace/events";
+import { Events, record } from "../keyspace/events";
 import { canExpire, hasExpired, lookup } from "../keyspace/expiry";
 import { FieldSchedule } from "../keyspace/fieldschedule";
 import { isBeingSerialised } from "../keyspace/pins";
 import { Generations } from "../keyspace/generations";
+import { removeFound } from "../keyspace/slottable";
 import { TimedHash } from "../kinds/timedhash";
 import { Deadlines } from "../table/deadlines";
 import { Entry } from "../table/entry";
@@ -60,6 +61,7 @@ function canDeleteOnRead(entry: usize): bool {
 function expire(entry: usize, position: usize): void {
   readField(entry, position);
   record(EVENT_FIELD_EXPIRED, lastReadPtr, lastReadLength);
+  Events.emit(EVENT_FIELD, lastReadPtr, lastReadLength);
   removeField(entry, position);
   deleted++;
 }
@@ -69,12 +71,16 @@ function expireIfDue(entry: usize, field: usize, length: u32): void {
   if (position != 0 && fieldTime(entry, position) < liveFromMs()) expire(entry, position);
 }
 
-/** Reports the deleted fields with the event `kind`. Returns the entry, or 0 if the key was deleted. */
-function finish(entry: usize, kind: u32): NewAddress {
-  if (deleted == 0) return entry;
+function report(entry: usize, kind: u32): void {
   countAsExpired(deleted);
   Generations.noteChange(entry);
   record(kind, Entry.key(entry), Entry.keyLength(entry));
+}
+
+/** Reports the deleted fields with the event `kind`. Returns the entry, or 0 if the key was deleted. */
+function finish(entry: usize, kind: u32): NewAddress {
+  if (deleted == 0) return entry;
+  report(entry, kind);
   if (countFields(entry) != 0) return shrinkHash(entry);
   finishRemoval(slotOf(Entry.key(entry), Entry.keyLength(entry)), entry);
   return 0;
@@ -108,6 +114,16 @@ export abstract class LazyExpiry {
     if (entry == 0 || !TimedHash.hasExpiredField(entry)) return entry;
     expireArguments(entry, from, to, step);
     return finish(entry, EVENT_HEXPIRED);
+  }
+
+  /** Like `beforeWriteOfMany`, for a write that sets the fields anew. It reports no `del` if they were the last ones. */
+  static beforeRefill(entry: usize, from: u32, to: u32): NewAddress {
+    if (entry == 0 || !TimedHash.hasExpiredField(entry)) return entry;
+    expireArguments(entry, from, to, 2);
+    if (countFields(entry) != 0) return finish(entry, EVENT_HEXPIRED);
+    report(entry, EVENT_HEXPIRED);
+    removeFound(Args.slot());
+    return 0;
   }
 }
 

@@ -42,6 +42,7 @@ export function hsetnx(): i32 {
   }
   const isOptional = FieldReport.isOptional(entry);
   if (!putPair(entry)) return REFUSED_OUT_OF_MEMORY;
+  FieldReport.name(2);
   FieldReport.send(EVENT_HSET, isOptional, 2);
   replyInteger(1);
   return 1;
@@ -60,6 +61,7 @@ export function hdel(): i32 {
     const position = findField(entry, Args.ptr(i), Args.length(i));
     if (position == 0) continue;
     removeField(entry, position);
+    FieldReport.name(i);
     removed++;
     left--;
   }
@@ -96,6 +98,7 @@ function setPairs(): i32 {
     }
     if (entry == 0) return REFUSED_OUT_OF_MEMORY;
   }
+  FieldReport.nameAll(2, Args.count(), 2);
   FieldReport.send(EVENT_HSET, isOptional, 2);
   return added;
 }

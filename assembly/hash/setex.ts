@@ -1,5 +1,5 @@
 // HSETEX: sets hash fields together with their expiry, optionally under a condition.
-import { EVENT_HDEL, EVENT_HEXPIRE, EVENT_HSET } from "../abi";
+import { EVENT_DEL, EVENT_HDEL, EVENT_HEXPIRE, EVENT_HSET } from "../abi";
 import { RECORDED, REFUSED_OUT_OF_MEMORY, REFUSED_WRONG_TYPE } from "../status";
 import { NEVER } from "../base/fieldtime";
 import { NewAddress } from "../heap/heap";
@@ -12,6 +12,7 @@ import { prepareForExpiry } from "./convert";
 import { createForPairs, convertForPairs } from "./create";
 import { LazyExpiry, countAsExpired } from "./expired";
 import { AS_HDEL, AS_HSETEX, Propagation } from "./propagate";
+import { FieldReport } from "./report";
 import { FNX, FXX, NX, Request, XX, parseOptions } from "./request";
 import { hasRoomForPairs } from "./room";
 import { findField, finishRemoval, isHash, removeField, setField, shrinkHash } from "./value";
@@ -23,23 +24,39 @@ export function hsetex(): i32 {
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   let entry = lookupWrite(Args.slot(), Args.ptr(1), Args.length(1));
   if (entry != 0 && !isHash(entry)) return REFUSED_WRONG_TYPE;
-  if (Request.has(FNX | FXX)) entry = LazyExpiry.beforeWriteOfMany(entry, Request.from, Request.to, 2);
+  const refills = entry != 0 && Request.has(FNX) && !Request.has(XX);
+  if (refills) entry = LazyExpiry.beforeRefill(entry, Request.from, Request.to);
+  else if (Request.has(FNX | FXX)) entry = LazyExpiry.beforeWriteOfMany(entry, Request.from, Request.to, 2);
   if (!meetsConditions(entry)) {
     replyInteger(0);
     return 0;
   }
   const isPast = Request.isPast();
-  entry = writePairs(entry, isPast);
+  entry = refills && entry == 0 ? recreate(isPast) : writePairs(entry, isPast);
   if (entry == 0) return REFUSED_OUT_OF_MEMORY;
   const pairs = (Request.to - Request.from) >> 1;
-  Events.changed(EVENT_HSET, Args.ptr(1), Args.length(1));
-  if (Request.hasTime()) Events.changed(isPast ? EVENT_HDEL : EVENT_HEXPIRE, Args.ptr(1), Args.length(1));
+  report(EVENT_HSET);
+  if (Request.hasTime()) report(isPast ? EVENT_HDEL : EVENT_HEXPIRE);
   if (isPast) {
     countAsExpired(pairs);
     finishRemoval(Args.slot(), entry);
   }
   replyInteger(1);
   return RECORDED + pairs;
+}
+
+function report(kind: u32): void {
+  FieldReport.nameAll(Request.from, Request.to, 2);
+  Events.changed(kind, Args.ptr(1), Args.length(1));
+}
+
+/** Like `writePairs`, for a hash whose last fields have just expired. Subscribers see a key that never vanished. */
+function recreate(isPast: bool): NewAddress {
+  const wanted = Events.suppressCreated();
+  const hash = writePairs(0, isPast);
+  Events.restoreWanted(wanted);
+  if (hash == 0) Events.signal(EVENT_DEL, Args.ptr(1), Args.length(1));
+  return hash;
 }
 
 function meetsConditions(entry: usize): bool {

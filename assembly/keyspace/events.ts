@@ -152,6 +152,11 @@ function emitCreated(entry: usize): void {
   if (kind.isAwaited) Events.emit(EVENT_READY + type + kind.index, Entry.key(entry), Entry.keyLength(entry));
 }
 
+/** Makes room for `count` more events whose keys have `keyBytes` in total. Returns false if out of memory. */
+export function reserveEvents(count: u32, keyBytes: u32): bool {
+  return reserve(count * (HEAD + 3) + keyBytes);
+}
+
 /** Makes room for `size` more bytes. Returns false if out of memory. */
 function reserve(size: u32): bool {
   const needed = listLength + size;

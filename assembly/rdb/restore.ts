@@ -10,6 +10,7 @@ import { LEFT_TO_HANDLER, RECORDED } from "../status";
 import { Args, isWord } from "../wire/args";
 import { crc64 } from "../base/crc64";
 import { Events } from "../keyspace/events";
+import { Overwrite } from "../keyspace/overwrites";
 import { hasExpired } from "../keyspace/expiry";
 import { parse, parsedInteger } from "../base/integers";
 import { isReplayed } from "../base/replay";
@@ -68,7 +69,7 @@ export function restore(): i32 {
   const type = typeOfPayload();
   if (type < 0) return LEFT_TO_HANDLER;
   const existing = find(Args.slot(), Args.ptr(KEY), Args.length(KEY));
-  if (existing != 0 && (!replaces || hasExpired(existing))) return LEFT_TO_HANDLER;
+  if (existing != 0 && (!replaces || hasExpired(existing) || Overwrite.isWanted())) return LEFT_TO_HANDLER;
   const isRewritten = expireAtMs != 0 && !isAbsolute;
   if (isRewritten && !reserveRecord(count)) return LEFT_TO_HANDLER;
   if (!Reply.reserve(MAX_LINE_BYTES)) return LEFT_TO_HANDLER;

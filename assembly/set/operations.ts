@@ -8,11 +8,12 @@ import {
   EVENT_SINTERSTORE,
   EVENT_SUNIONSTORE,
   STATE_DB,
+  TYPE_SET,
 } from "../abi";
 import {
+  REFUSED_NEGATIVE_LIMIT,
   REFUSED_NUMKEYS_NOT_POSITIVE,
   REFUSED_NUMKEYS_TOO_MANY,
-  REFUSED_NEGATIVE_LIMIT,
   REFUSED_OUT_OF_MEMORY,
   REFUSED_SYNTAX,
 } from "../status";
@@ -20,6 +21,7 @@ import { placeIn } from "../keyspace/access";
 import { Args, isWord } from "../wire/args";
 import { NOT_OPEN, closeWithSet, openReply } from "../wire/deferred";
 import { Events } from "../keyspace/events";
+import { Overwrite } from "../keyspace/overwrites";
 import { lookupWrite } from "../keyspace/expiry";
 import { parse, parsedInteger } from "../base/integers";
 import { dispose } from "../keyspace/lazyfree";
@@ -144,11 +146,12 @@ function storeBuilt(operation: u32, event: u32): i32 {
   const entry = SetBuild.entry();
   // Look up the destination before overwriting it. If the old key has expired, the lookup deletes that key
   // and fires its `expired` event.
-  lookupWrite(Args.slot(), key, length);
+  const oldType = Overwrite.typeOf(lookupWrite(Args.slot(), key, length));
   if (!placeIn(load<u32>(STATE_DB), entry)) {
     dispose(entry);
     return REFUSED_OUT_OF_MEMORY;
   }
+  Overwrite.report(oldType, TYPE_SET, key, length);
   Events.changed(event, key, length);
   replyInteger(size);
   return 1;

@@ -1,12 +1,13 @@
 // Multi-key commands: MGET, MSET, MSETNX, DEL, UNLINK, EXISTS and TOUCH. The TypeScript host passes only the
 // first key's hash slot, so the slots of the other keys are computed here.
-import { EVENT_DEL, EVENT_SET, STATE_LRM } from "../abi";
+import { EVENT_DEL, EVENT_SET, STATE_LRM, TYPE_STRING } from "../abi";
 import { REFUSED_ARITY, REFUSED_OUT_OF_MEMORY } from "../status";
 import { Args } from "../wire/args";
 import { slotOf } from "../base/crc16";
 import { Database, slotForInsert } from "../keyspace/database";
 import { Entry, entrySize, isString, stringLength } from "../table/entry";
 import { Events } from "../keyspace/events";
+import { Overwrite } from "../keyspace/overwrites";
 import { lookupCounted, lookupForDelete, lookupRead, lookupWrite } from "../keyspace/expiry";
 import { canAllocate, roundUp } from "../heap/heap";
 import { MAX_LINE_BYTES, Reply, replyArray, replyInteger, replyNull, replyOk } from "../wire/reply";
@@ -132,7 +133,10 @@ export function checkRoomForPairs(first: u32, end: u32, mayExpire: bool): i32 {
 function storePairs(): void {
   for (let i: u32 = 1; i < Args.count(); i += 2) {
     const slot = i == 1 ? Args.slot() : slotOf(Args.ptr(i), Args.length(i));
-    assert(storeArg(slot, i, lookupWrite(slot, Args.ptr(i), Args.length(i))));
+    const entry = lookupWrite(slot, Args.ptr(i), Args.length(i));
+    const oldType = Overwrite.typeOf(entry);
+    assert(storeArg(slot, i, entry));
+    Overwrite.report(oldType, TYPE_STRING, Args.ptr(i), Args.length(i));
     Events.changed(EVENT_SET, Args.ptr(i), Args.length(i));
   }
 }

@@ -1,8 +1,9 @@
 // Shortcuts for SET, SETEX, PSETEX and GETSET. The handlers take comparisons, repeated options, times that are not in
-// the future, and long requests that must be rewritten. They also report the errors.
+// the future, and long requests that must be rewritten. They also report the errors, and the overwritten keys.
 import { CLASS_GENERIC, CLASS_STRING, EVENT_EXPIRE, EVENT_SET, STATE_EVENTS_WANTED } from "../abi";
 import { LEFT_TO_HANDLER, RECORDED, REFUSED_OUT_OF_MEMORY } from "../status";
 import { Events } from "../keyspace/events";
+import { Overwrite } from "../keyspace/overwrites";
 import { lookup, lookupRead, lookupWrite } from "../keyspace/expiry";
 import { futureTimeAt, MILLISECONDS, optionTimeAt, SECONDS } from "../keyspace/expirytime";
 import { prepareRewrite } from "../keyspace/rewrite";
@@ -19,7 +20,7 @@ const NOTIFIED_CLASSES: u32 = (1 << (CLASS_STRING >> 8)) | (1 << (CLASS_GENERIC 
 
 /** SET key value [NX | XX] [GET] [EX | PX | EXAT | PXAT time | KEEPTTL] */
 export function set(): i32 {
-  if (Args.count() != 3) return setWithOptions();
+  if (Args.count() != 3 || Overwrite.isWanted()) return setWithOptions();
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const entry = lookupWrite(Args.slot(), Args.ptr(1), Args.length(1));
   if (!storeArg(Args.slot(), 1, entry)) return REFUSED_OUT_OF_MEMORY;
@@ -66,6 +67,7 @@ export function getset(): i32 {
 
 /** Stores argument `valueAt`. `expireAtMs` may be 0 or KEEP_EXPIRY. */
 function setValue(valueAt: u32, expireAtMs: f64, options: u32): i32 {
+  if (Overwrite.isWanted()) return LEFT_TO_HANDLER;
   const key = Args.ptr(1);
   const keyLength = Args.length(1);
   const length = Args.length(valueAt);

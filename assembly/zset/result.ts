@@ -7,6 +7,7 @@ import { Args } from "../wire/args";
 import { slotOf } from "../base/crc16";
 import { Entry, createEntry } from "../table/entry";
 import { Events } from "../keyspace/events";
+import { Overwrite } from "../keyspace/overwrites";
 import { lookupWrite } from "../keyspace/expiry";
 import { free } from "../heap/heap";
 import { Item, createItem } from "../table/item";
@@ -128,6 +129,7 @@ export function storeResult(event: u32, index: u32): i32 {
     return 1;
   }
   const old = lookupWrite(slot, key, length);
+  const oldType = Overwrite.typeOf(old);
   const hash = foundHash;
   const isPacked = fitsPack(count, longest);
   const fresh = isPacked ? packResult(key, length) : wrapResult(key, length);
@@ -141,6 +143,7 @@ export function storeResult(event: u32, index: u32): i32 {
   // A listpack is a copy of the result, so the hashtable and tree can be freed. Otherwise the new key owns
   // them.
   if (isPacked) Result.drop();
+  Overwrite.report(oldType, TYPE_ZSET, key, length);
   Events.changed(event, key, length);
   replyInteger(count);
   return 1;

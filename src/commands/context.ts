@@ -79,6 +79,12 @@ export interface Context {
    * constant, and `database` defaults to the selected one. Engine commands report their own events.
    */
   notify(kind: number, key: Slice | Uint8Array, database?: number): void;
+  /** Call before replacing a key's value. Returns the `oldType` for `notifyOverwrite`. */
+  typeToOverwrite(key: Slice, database?: number): number;
+  /** Reports the `overwritten` and `type_changed` events, if the key existed. */
+  notifyOverwrite(oldType: number, key: Slice, database?: number): void;
+  /** Counts a value in `expired_keys` that was not stored, because its expiry time has passed. */
+  countAsExpired(): void;
   /** Makes the slow log and MONITOR show `(redacted)` instead of this argument. */
   redact(index: number): void;
 }
@@ -158,6 +164,8 @@ export interface Client {
   readonly lastCommand: number;
   /** True while the client is blocked or paused. */
   readonly isWaiting: boolean;
+  /** True while a command such as BLPOP or WAIT has begun, and has not replied. */
+  readonly isBlocked: boolean;
   readonly isFinishing: boolean;
   readonly buffers: ClientBuffers;
   readonly traffic: Readonly<ClientTraffic>;

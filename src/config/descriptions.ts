@@ -105,8 +105,7 @@ export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
   "lazyfree-lazy-server-del": ALWAYS_LAZY,
   "lazyfree-lazy-user-del": ALWAYS_LAZY,
   "lazyfree-lazy-user-flush": ALWAYS_LAZY,
-  "notify-keyspace-events":
-    "classes of keyspace events to publish over Pub/Sub; empty = none; the classes `ocSTIV` have no effect",
+  "notify-keyspace-events": "classes of keyspace events to publish over Pub/Sub; empty = none",
   activedefrag: "defragment memory in the background and return free pages to the operating system",
   "active-defrag-cycle-min": "percentage of CPU time for defragmentation at the lower threshold",
   "active-defrag-cycle-max": "percentage of CPU time for defragmentation at the upper threshold",

@@ -127,30 +127,26 @@ export const databaseNumbers: Kind<readonly number[]> = {
   lines: ({ text }) => [text || '""'],
 };
 
-/** The event classes of `notify-keyspace-events` that `A` includes, in print order. */
-const ALL_EVENTS = "g$lshzxetd";
-/** The class `a` (arrays) has no events here. */
-const EVENT_CLASSES = `${ALL_EVENTS}anKEm`;
-/** The classes of Redis 8 for overwritten keys, changed types and hash fields. */
-const IGNORED_CLASSES = /[ocSTIV]/g;
+/** The event classes of `notify-keyspace-events` that `A` includes, in print order. Arrays (`a`) have no events here. */
+const ALL_EVENTS = "g$lshzxetda";
+const EVENT_CLASSES = `${ALL_EVENTS}nocKEmSTIV`;
 
 export const eventClasses: Kind<string> = {
   parse(words): Setting<string> {
     const [word] = words;
     if (word === undefined || words.length > 1) throw new ConfigError("wrong number of arguments");
-    const supported = word.replaceAll(IGNORED_CLASSES, "");
-    const given = new Set(supported.replaceAll("A", ALL_EVENTS));
+    const given = new Set(word.replaceAll("A", ALL_EVENTS));
     for (const char of given) {
       if (!EVENT_CLASSES.includes(char)) {
-        throw new ConfigError("Invalid event class character. Use 'Ag$lshzxeKEtmdn'.");
+        throw new ConfigError("Invalid event class character. Use 'Ag$lshzxeKEtmdnocaSTIV'.");
       }
     }
     const value = [...EVENT_CLASSES].filter((char) => given.has(char)).join("");
-    // With `A`, Redis does not print `n`, although `n` stays enabled.
-    const text = value.startsWith(ALL_EVENTS) ? value.replace(/^.*?da?n?/, "A") : value;
-    return supported === word ? { value, text } : { value, text, ignored: word };
+    // With `A`, Redis does not print `n`, `o` and `c`, although they stay enabled.
+    const text = value.startsWith(ALL_EVENTS) ? value.replace(/^.*?dan?o?c?/, "A") : value;
+    return { value, text };
   },
-  lines: ({ text, ignored }) => [`"${ignored ?? text}"`],
+  lines: ({ value }) => [`"${value.replace(ALL_EVENTS, "A")}"`],
 };
 
 /** The optional per-slot statistics. `yes` enables all of them. */

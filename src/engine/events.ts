@@ -16,6 +16,8 @@ export const EVENT_CLASSES = {
   e: abi.CLASS_EVICTED,
   m: abi.CLASS_MISSED,
   n: abi.CLASS_NEW,
+  o: abi.CLASS_OVERWRITTEN,
+  c: abi.CLASS_TYPE_CHANGED,
 } as const;
 
 /**
@@ -24,6 +26,8 @@ export const EVENT_CLASSES = {
 export const EVENT_NAMES: ReadonlyMap<number, string> = new Map([
   [abi.EVENT_EXPIRED, "expired"],
   [abi.EVENT_NEW, "new"],
+  [abi.EVENT_OVERWRITTEN, "overwritten"],
+  [abi.EVENT_TYPE_CHANGED, "type_changed"],
   [abi.EVENT_KEYMISS, "keymiss"],
   [abi.EVENT_EVICTED, "evicted"],
   [abi.EVENT_DEL, "del"],

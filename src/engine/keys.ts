@@ -89,10 +89,15 @@ export class Keys {
 
   /** Like `has`, in the given database. */
   hasIn(database: number, key: Bytes, mode: LookupMode = LOOKUP_NO_TOUCH): boolean {
+    return this.typeIn(database, key, mode) !== TYPE_NONE;
+  }
+
+  /** Like `type`, in the given database. */
+  typeIn(database: number, key: Bytes, mode: LookupMode = LOOKUP_NO_TOUCH): TypeCode {
     const selected = this.memory.database;
     this.memory.database = database;
     try {
-      return this.has(key, mode);
+      return this.type(key, mode);
     } finally {
       this.memory.database = selected;
     }

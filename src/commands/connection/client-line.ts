@@ -30,7 +30,8 @@ export function describeClient(client: Client, table: CommandTable, nowMs: numbe
   line += ` redir=${client.tracking?.redirect ?? -1} resp=${client.protocol}`;
   line += ` lib-name=${client.libraryName} lib-ver=${client.libraryVersion}`;
   line += ` io-thread=0 tot-net-in=${traffic.inputBytes} tot-net-out=${traffic.outputBytes}`;
-  line += ` tot-cmds=${traffic.commands} read-events=${traffic.reads}`;
+  const finishedCommands = traffic.commands - (client.isBlocked ? 1 : 0);
+  line += ` tot-cmds=${finishedCommands} read-events=${traffic.reads}`;
   return `${line} avg-pipeline-len-sum=${traffic.requests} avg-pipeline-len-cnt=${traffic.batches}`;
 }
 

@@ -73,16 +73,19 @@ function restore(ctx: Context, args: Args, reply: Reply): void {
   const { expireAtMs } = reading;
   if (expireAtMs !== 0 && hasPassed(ctx, expireAtMs)) {
     value.abandon();
+    ctx.countAsExpired();
     if (!ctx.keys.delete(key)) return reply.ok();
     ctx.notify(EVENT_DEL, key);
     reply.ok();
     return ctx.propagate("DEL", key);
   }
+  const oldType = ctx.typeToOverwrite(key);
   const clock = ctx.keys.clocks.clockFor(options);
   const store = (): void => value.store(ctx.client.database);
   if (clock === undefined) store();
   else ctx.keys.clocks.withAccessClock(clock, store);
   ctx.notify(EVENT_RESTORE, key);
+  ctx.notifyOverwrite(oldType, key);
   if (ctx.client.database === 0) ctx.server.cluster?.noteImport(ctx.keys.slotOf(key));
   reply.ok();
   if (propagatePortably(ctx, args, expireAtMs)) return;

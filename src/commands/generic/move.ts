@@ -34,8 +34,10 @@ export function rename(ctx: Context, args: Args, reply: Reply): void {
   const from = args.at(1);
   if (!ctx.keys.has(from)) throw NO_SUCH_KEY;
   if (!isSameKey(ctx, args)) {
+    const oldType = ctx.typeToOverwrite(args.at(2));
     ctx.keys.rename(from, args.at(2));
     notifyRename(ctx, args);
+    ctx.notifyOverwrite(oldType, args.at(2));
     ctx.changed();
   }
   reply.ok();
@@ -100,8 +102,10 @@ export function copy(ctx: Context, args: Args, reply: Reply): void {
   if (target !== here) requireSameShard(ctx, [here, from], [target, to]);
   if (!ctx.keys.has(from, LOOKUP_READ)) return reply.integer(0);
   if (!replace && ctx.keys.hasIn(target, to)) return reply.integer(0);
+  const oldType = ctx.typeToOverwrite(to, target);
   ctx.keys.copy(from, target, to);
   ctx.notify(EVENT_COPY_TO, to, target);
+  ctx.notifyOverwrite(oldType, to, target);
   ctx.changed();
   reply.integer(1);
 }

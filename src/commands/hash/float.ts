@@ -1,5 +1,5 @@
 // HINCRBYFLOAT. It adds in 80-bit floating point and formats the result as Redis does.
-import { EVENT_HINCRBYFLOAT } from "../../../assembly/abi.ts";
+import { EVENT_FIELD, EVENT_HINCRBYFLOAT } from "../../../assembly/abi.ts";
 import type { Args } from "../../engine/args.ts";
 import { FIELD_NOT_FLOAT, INCREMENT_NOT_FINITE, NOT_FINITE, NOT_FLOAT } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
@@ -21,6 +21,7 @@ export function hincrbyfloat(ctx: Context, args: Args, reply: Reply): void {
   const text = encoder.encode(printLongDouble(sum));
   const hasExpiry = ctx.keys.values.setField(key, field, text);
   reply.bulk(text);
+  ctx.notify(EVENT_FIELD, field);
   ctx.notify(EVENT_HINCRBYFLOAT, key);
   // Propagate the result, so that a replica with different floating-point arithmetic stores the same value.
   if (hasExpiry) ctx.propagate("HSETEX", key, "KEEPTTL", "FIELDS", "1", field, text);

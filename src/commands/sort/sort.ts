@@ -115,8 +115,11 @@ function store(
   isPortable: boolean,
   reply: Reply,
 ): void {
-  if (copies.length > 0) ctx.keys.values.setList(key, copies);
-  else if (!ctx.keys.delete(key)) return reply.integer(0);
+  if (copies.length > 0) {
+    const oldType = ctx.typeToOverwrite(key);
+    ctx.keys.values.setList(key, copies);
+    ctx.notifyOverwrite(oldType, key);
+  } else if (!ctx.keys.delete(key)) return reply.integer(0);
   if (isPortable) ctx.changed();
   else propagateList(ctx, ctx.keys.bytesOf(key), copies);
   // Each further element counts as one more change.

@@ -15,6 +15,12 @@ export function deleteKey(ctx: Context, key: Slice): boolean {
   return true;
 }
 
+/** Takes the place of a write whose expiry time has passed. */
+export function expireAtOnce(ctx: Context, key: Slice): void {
+  deleteKey(ctx, key);
+  ctx.countAsExpired();
+}
+
 /** Propagates the equivalent of `keys.setString(key, value, options)`. */
 export function propagateSet(ctx: Context, key: Slice, value: Bytes, options: SetOptions): void {
   if (!ctx.isLogged) return ctx.changed();

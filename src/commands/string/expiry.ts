@@ -11,7 +11,9 @@ function setExpiring(ctx: Context, args: Args, reply: Reply, unit: TimeUnit, com
   const expireAtMs = positiveExpiryAt(args, 2, unit, ctx.nowMs, command);
   const key = args.at(1);
   const value = args.at(3);
+  const oldType = ctx.typeToOverwrite(key);
   ctx.keys.setString(key, value, { expireAtMs });
+  ctx.notifyOverwrite(oldType, key);
   ctx.notify(EVENT_SET, key);
   ctx.notify(EVENT_EXPIRE, key);
   reply.ok();

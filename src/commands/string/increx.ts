@@ -17,7 +17,7 @@ import type { Context } from "../context.ts";
 import { hasPassed, positiveExpiryAt, unitAt } from "../expiry.ts";
 import type { LongDouble } from "../longdouble.ts";
 import { type Arithmetic, FLOATS, type Integer, INTEGERS } from "./arithmetic.ts";
-import { deleteKey, propagateSet } from "./effects.ts";
+import { expireAtOnce, propagateSet } from "./effects.ts";
 
 class Options {
   increment: Integer | LongDouble | undefined;
@@ -100,7 +100,7 @@ function add<T>(ctx: Context, args: Args, options: Options, type: Arithmetic<T>,
 
   const hadExpiry = (options.keepsExpiry || options.persists) && (ctx.keys.expireAtMs(key) ?? 0) !== 0;
   const setsExpiry = expireAtMs !== 0 && !hadExpiry;
-  if (setsExpiry && hasPassed(ctx, expireAtMs)) deleteKey(ctx, key);
+  if (setsExpiry && hasPassed(ctx, expireAtMs)) expireAtOnce(ctx, key);
   else {
     const text = bytesOf(type.format(value));
     const setOptions = { expireAtMs, keepTtl: !setsExpiry && !options.persists, plain: type.isPlain };

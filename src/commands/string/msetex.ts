@@ -24,7 +24,9 @@ export function msetex(ctx: Context, args: Args, reply: Reply): void {
   for (let i = FIRST_KEY; i < end; i += 2) {
     const key = args.at(i);
     const value = args.at(i + 1);
+    const oldType = ctx.typeToOverwrite(key);
     ctx.keys.setString(key, value, options);
+    ctx.notifyOverwrite(oldType, key);
     // Redis emits these two events in the opposite order to SET.
     if (options.expireAtMs !== 0) ctx.notify(EVENT_EXPIRE, key);
     ctx.notify(EVENT_SET, key);

@@ -6,7 +6,7 @@ import type { Context } from "../context.ts";
 import { hasPassed } from "../expiry.ts";
 import type { KeyFinder } from "../getkeys.ts";
 import { hasComparison, isSatisfied } from "./comparison.ts";
-import { deleteKey, propagateSet } from "./effects.ts";
+import { deleteKey, expireAtOnce, propagateSet } from "./effects.ts";
 import { readSetOptions, type SetRequest } from "./set-options.ts";
 
 const FIRST_OPTION = 3;
@@ -35,7 +35,7 @@ export function set(ctx: Context, args: Args, reply: Reply): void {
     if (!get) reply.null();
     return;
   }
-  if (expireAtMs !== 0 && hasPassed(ctx, expireAtMs)) deleteKey(ctx, key);
+  if (expireAtMs !== 0 && hasPassed(ctx, expireAtMs)) expireAtOnce(ctx, key);
   else store(ctx, args, options);
   if (!get) reply.ok();
 }
@@ -53,7 +53,9 @@ function store(ctx: Context, args: Args, options: SetRequest): void {
   const key = args.at(1);
   const value = args.at(2);
   const expires = options.expireAtMs !== 0;
+  const oldType = ctx.typeToOverwrite(key);
   ctx.keys.setString(key, value, options);
+  ctx.notifyOverwrite(oldType, key);
   ctx.notify(EVENT_SET, key);
   if (expires) ctx.notify(EVENT_EXPIRE, key);
   if (expires || options.comparison !== undefined || args.count > MAX_PROPAGATED_ARGUMENTS)
@@ -78,7 +80,9 @@ export function getset(ctx: Context, args: Args, reply: Reply): void {
   const old = ctx.keys.string(key);
   if (old === undefined) reply.null();
   else reply.bulk(old);
+  const oldType = ctx.typeToOverwrite(key);
   ctx.keys.setString(key, value);
+  ctx.notifyOverwrite(oldType, key);
   ctx.notify(EVENT_SET, key);
   ctx.propagate("SET", key, value);
 }

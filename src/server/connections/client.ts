@@ -225,6 +225,10 @@ export class ClientConnection extends ClientSession implements Client, Connectio
     return this.state === POSTPONED || this.state.kind === "blocked";
   }
 
+  get isBlocked(): boolean {
+    return this.state.kind === "blocked";
+  }
+
   get isBlockedOnKeys(): boolean {
     return this.state.kind === "blocked" && this.state.on === "keys";
   }

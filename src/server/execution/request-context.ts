@@ -1,4 +1,5 @@
 // The Context of command handlers. A node has one instance and reuses it for every request.
+import { EVENT_OVERWRITTEN, EVENT_TYPE_CHANGED, TYPE_NONE } from "../../../assembly/abi.ts";
 import { RECORDED } from "../../../assembly/status.ts";
 import type { Context, Server } from "../../commands/context.ts";
 import type { EngineCommand } from "../../engine/exports.ts";
@@ -100,6 +101,22 @@ export class RequestContext implements Context {
 
   notify(kind: number, key: Slice | Uint8Array, database = this.parts.memory.database): void {
     this.parts.changes.notify(database, kind, key);
+  }
+
+  typeToOverwrite(key: Slice, database = this.parts.memory.database): number {
+    const { memory } = this.parts;
+    const isWanted = memory.isEventEnabled(EVENT_OVERWRITTEN) || memory.isEventEnabled(EVENT_TYPE_CHANGED);
+    return isWanted ? this.keys.typeIn(database, key) : TYPE_NONE;
+  }
+
+  notifyOverwrite(oldType: number, key: Slice, database = this.parts.memory.database): void {
+    if (oldType === TYPE_NONE) return;
+    this.notify(EVENT_OVERWRITTEN, key, database);
+    if (this.keys.typeIn(database, key) !== oldType) this.notify(EVENT_TYPE_CHANGED, key, database);
+  }
+
+  countAsExpired(): void {
+    this.parts.changes.expiredKeys++;
   }
 
   propagate(...parts: readonly (string | Slice | Uint8Array)[]): void {

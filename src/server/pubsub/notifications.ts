@@ -1,5 +1,6 @@
 // Publishes keyspace notifications. The engine reports only the event classes that `notify-keyspace-events`
 // enables, and none while no subscription can match a notification.
+import { CLASS_FIELD, CLASS_HASH, EVENT_FIELD } from "../../../assembly/abi.ts";
 import { bytesOf } from "../../base/byte-text.ts";
 import { joinBytes } from "../../base/copies.ts";
 import type { SubscriptionKind } from "../../commands/subscriptions.ts";
@@ -9,6 +10,7 @@ import type { EngineEvent, Memory } from "../../engine/memory.ts";
 import type { Conditions } from "../base/conditions.ts";
 import { Emitter } from "../base/emitter.ts";
 import type { NodePubSub } from "./pubsub.ts";
+import { SUBKEY, SUBKEY_CLASSES, subkeyMessages } from "./subkey-messages.ts";
 
 const CLASS_MASK = 0xff00;
 
@@ -37,6 +39,9 @@ export class Notifications {
   /** The numbers of subscribed channels and patterns that may match each kind of notification. */
   #keyspaceNames = 0;
   #keyeventNames = 0;
+  #subkeyNames = 0;
+  /** The fields that the next hash event concerns. */
+  readonly #fields: Uint8Array[] = [];
   #isRecorded = false;
   #sendsKeyspace = false;
   #sendsKeyevent = false;
@@ -56,10 +61,11 @@ export class Notifications {
       this.#refresh();
     });
     pubsub.namesChanged.on((kind, name, change) => {
-      const before = this.#keyspaceNames + this.#keyeventNames;
+      const before = this.#keyspaceNames + this.#keyeventNames + this.#subkeyNames;
       if (mayMatch(kind, name, KEYSPACE)) this.#keyspaceNames += change;
       if (mayMatch(kind, name, KEYEVENT)) this.#keyeventNames += change;
-      if (this.#keyspaceNames + this.#keyeventNames !== before) this.#refresh();
+      if (mayMatch(kind, name, SUBKEY)) this.#subkeyNames += change;
+      if (this.#keyspaceNames + this.#keyeventNames + this.#subkeyNames !== before) this.#refresh();
     });
   }
 
@@ -75,11 +81,18 @@ export class Notifications {
   }
 
   notify({ kind, database, key }: EngineEvent): void {
+    if (kind === EVENT_FIELD) return void this.#fields.push(key);
+    const hasFields = this.#fields.length > 0 && (kind & CLASS_MASK) === CLASS_HASH;
+    const fields = hasFields ? this.#fields.splice(0) : undefined;
     if (!this.mayPublish(kind) || !EVENT_NAMES.has(kind)) return;
     if (this.conditions.isLoading) return; // the writes in an AOF were notified when they first ran
     const { name, keyspacePrefix, keyeventChannel } = this.#textsOf(kind, database);
     if (this.#sendsKeyspace) this.#publish(database, joinBytes([keyspacePrefix, key]), name);
     if (this.#sendsKeyevent) this.#publish(database, keyeventChannel, key);
+    if (fields === undefined) return;
+    const change = { database, event: EVENT_NAMES.get(kind)!, key, fields };
+    for (const [channel, payload] of subkeyMessages(change, this.#classes))
+      this.#publish(database, bytesOf(channel), bytesOf(payload));
   }
 
   #publish(database: number, channel: Uint8Array, payload: Uint8Array): void {
@@ -104,9 +117,16 @@ export class Notifications {
   #refresh(): void {
     this.#sendsKeyspace = this.#classes.includes("K") && (this.#isRecorded || this.#keyspaceNames > 0);
     this.#sendsKeyevent = this.#classes.includes("E") && (this.#isRecorded || this.#keyeventNames > 0);
+    const sendsSubkeys =
+      this.#classes.includes("h") &&
+      SUBKEY_CLASSES.test(this.#classes) &&
+      (this.#isRecorded || this.#subkeyNames > 0);
+    this.memory.enableEvents(CLASS_FIELD, sendsSubkeys);
     this.#wanted.clear();
     for (const [letter, eventClass] of Object.entries(EVENT_CLASSES)) {
-      const isWanted = (this.#sendsKeyspace || this.#sendsKeyevent) && this.#classes.includes(letter);
+      const isSent =
+        this.#sendsKeyspace || this.#sendsKeyevent || (sendsSubkeys && eventClass === CLASS_HASH);
+      const isWanted = isSent && this.#classes.includes(letter);
       if (isWanted) this.#wanted.add(eventClass);
       this.memory.enableEvents(eventClass, isWanted);
     }

@@ -333,7 +333,8 @@ export class NodePubSub implements PubSub {
     let otherTo = -1;
     const numbered = this.#numbered;
     const needsAcks =
-      this.parts.replyBarrier.acks.hasCondition && (this.#mayRevealWrite || channel.startsWith("__key"));
+      this.parts.replyBarrier.acks.hasCondition &&
+      (this.#mayRevealWrite || channel.startsWith("__key") || channel.startsWith("__subkey"));
     for (const client of subscribers) {
       if (numbered !== undefined && this.#isPast(client, numbered)) continue;
       if (!client.user.canReceiveMessage(channel)) continue;

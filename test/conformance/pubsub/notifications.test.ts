@@ -15,7 +15,7 @@ beforeAll(async () => {
   for (const { servers } of [pair, clustered])
     for (const server of [servers.theirs, servers.ours]) {
       const client = await server.connect();
-      await client.ok("CONFIG", "SET", "notify-keyspace-events", "KEAmn");
+      await client.ok("CONFIG", "SET", "notify-keyspace-events", "KEAmnocSTIV");
       await client.ok("DEBUG", "SET-ACTIVE-EXPIRE", "0");
       client.close();
     }
@@ -54,6 +54,9 @@ const SCRIPTS: Readonly<Record<string, string>> = {
     EXPIRE k -1;EXPIRE k 1;SET k v;PEXPIREAT k 1;SET k v;SET l v;RENAME k k2;RENAME k2 l;RENAME l l;RENAMENX l k;SET l v;RENAMENX l k
     COPY k c;COPY k c;COPY k c REPLACE;COPY none c;DEL k none k c;UNLINK k l;SET k v;DEL k;FLUSHDB;SET k v;FLUSHALL;DEL k
     RENAME none x;PERSIST none;EXPIRE none 1`,
+  "overwritten keys": `SET v 1;ZADD z 1 a;SADD s a;GEOADD g 1 1 a;HSET k f 1;SET k v;HSET l f 1;SETEX l 100 v;HSET m f 1;MSET m 1 k 2
+    SUNIONSTORE k s;BITOP NOT k v;ZUNIONSTORE k 1 z;SORT s ALPHA STORE k;GEORADIUS g 1 1 1 km STORE k;COPY s k REPLACE;MSETEX 1 k v
+    ZRANGESTORE k z 0 -1;RENAME v k;COPY z k DB 1;COPY s k DB 1 REPLACE;INCR k;APPEND k 1;INCRBYFLOAT k 1;FLUSHALL`,
   "commands across databases": `SET k v;MOVE k 1;SET k v;MOVE k 1;COPY k k2 DB 1;COPY k k2 DB 1;COPY k k2 DB 1 REPLACE;SWAPDB 0 1;SELECT 1
     SET k w;DEL k k2;SELECT 0;FLUSHALL`,
   "reads of missing keys": `GET n;STRLEN n;GETRANGE n 0 1;SUBSTR n 0 1;MGET n n2;EXISTS n n;TYPE n;TTL n;PTTL n;EXPIRETIME n;PEXPIRETIME n
@@ -106,12 +109,12 @@ describe("keyspace notifications", () => {
   for (const [name, script] of Object.entries(SCRIPTS)) {
     test(`${name}: a separate subscriber receives the same events`, () =>
       expectSameDialogue(pair.servers, { listener: 2, writer: 2 }, async (group) => {
-        await group.send("listener", ["PSUBSCRIBE", "__key*__:*"]);
+        await group.send("listener", ["PSUBSCRIBE", "__*key*__:*"]);
         await group.send("writer", ...requests(script));
       }));
     test(`${name}: the writing client receives events and replies in the same order`, () =>
       expectSameDialogue(pair.servers, { writer: 3 }, async (group) => {
-        await group.send("writer", ["PSUBSCRIBE", "__key*__:*"]);
+        await group.send("writer", ["PSUBSCRIBE", "__*key*__:*"]);
         await group.send(
           "writer",
           ...requests(script).filter(([word]) => !NOTIFY_AROUND_REPLY.has(word!.toLowerCase())),
@@ -122,7 +125,7 @@ describe("keyspace notifications", () => {
   test("RESTORE emits the same events with each option", () =>
     expectSameDialogue(pair.servers, { listener: 2, writer: 3 }, async (group) => {
       for (const connection of ["listener", "writer"])
-        await group.send(connection, ["PSUBSCRIBE", "__key*__:*"]);
+        await group.send(connection, ["PSUBSCRIBE", "__*key*__:*"]);
       for (const more of [
         ["0"],
         ["0"],
@@ -139,7 +142,7 @@ describe("keyspace notifications", () => {
   test("keys that expire on access emit the same events", () =>
     expectSameDialogue(pair.servers, { listener: 2, writer: 3 }, async (group) => {
       for (const connection of ["listener", "writer"])
-        await group.send(connection, ["PSUBSCRIBE", "__key*__:*"]);
+        await group.send(connection, ["PSUBSCRIBE", "__*key*__:*"]);
       const accesses = [
         "GET k",
         "EXISTS a k",
@@ -159,7 +162,7 @@ describe("keyspace notifications", () => {
 
   test("cluster mode emits the same events", () =>
     expectSameDialogue(clustered.servers, { listener: 2, writer: 2 }, async (group) => {
-      await group.send("listener", ["PSUBSCRIBE", "__key*__:*"]);
+      await group.send("listener", ["PSUBSCRIBE", "__*key*__:*"]);
       await group.send(
         "writer",
         ...requests("SET {a}1 v;RENAME {a}1 {a}2;COPY {a}2 {a}3;DEL {a}2 {a}3;GET {a}2"),
@@ -168,7 +171,7 @@ describe("keyspace notifications", () => {
 
   test("a transaction emits events in the order of its changes", () =>
     expectSameDialogue(pair.servers, { listener: 2, writer: 2 }, async (group) => {
-      await group.send("listener", ["PSUBSCRIBE", "__key*__:*"]);
+      await group.send("listener", ["PSUBSCRIBE", "__*key*__:*"]);
       await group.send(
         "writer",
         ...requests("MULTI;SET k v;INCR i;GETDEL k;LPUSH l a;LPOP l;GET n;DEL i;EXEC"),
@@ -209,12 +212,15 @@ describe("notify-keyspace-events", () => {
     "KEt",
     "KElshz",
     "AKEmn",
+    "KEoc",
+    "AnocmSTIV",
+    "KEg$lshzxetda",
     "KEg$lshzxetd",
   ];
   for (const value of [...classes, "Q", "KEQ", "K E"])
     test(`'${value}'`, () =>
       expectSameDialogue(pair.servers, { listener: 2, writer: 2 }, async (group) => {
-        await group.send("listener", ["PSUBSCRIBE", "__key*__:*"]);
+        await group.send("listener", ["PSUBSCRIBE", "__*key*__:*"]);
         // Reset the directive to KEA first. After rejecting a value, redis-server restores the previous
         // value, but loses its `n` flag if `A` is also set.
         await group.send("writer", choose("KEA"), choose(value), ["CONFIG", "GET", "notify-keyspace-events"]);
@@ -226,12 +232,12 @@ describe("notify-keyspace-events", () => {
 
   test("controls whether expired events are emitted", () =>
     expectSameDialogue(pair.servers, { listener: 2, writer: 2 }, async (group) => {
-      await group.send("listener", ["PSUBSCRIBE", "__key*__:*"]);
+      await group.send("listener", ["PSUBSCRIBE", "__*key*__:*"]);
       for (const value of ["Ex", "KEA", "KEg"]) {
         await group.send("writer", choose(value), ["SET", "k", "v", "PX", "20"]);
         await group.untilElapsed(20);
         await group.send("writer", ["GET", "k"]);
       }
-      await group.send("writer", choose("KEAmn"));
+      await group.send("writer", choose("KEAmnocSTIV"));
     }));
 });

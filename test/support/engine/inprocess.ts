@@ -238,6 +238,9 @@ export class InProcess {
         this.#inner.run(command, words, keyAt);
       },
       notify: () => {},
+      typeToOverwrite: () => abi.TYPE_NONE,
+      notifyOverwrite: () => {},
+      countAsExpired: () => {},
       relay: () => {},
       redact: () => {},
       propagateEncoded: (requests) => {

@@ -13,7 +13,6 @@ test.each([
   'locale-collate "en_US.UTF-8"',
   'availability-zone "West Europe"',
   'cluster-announce-human-nodename "cache_1"',
-  'notify-keyspace-events "KEAocSTIV"',
   'hash-seed "seed"',
   "key-load-delay 10",
   "rdma-port 6380",
