@@ -3,7 +3,7 @@
 import { aclFamily } from "./acl/rows.ts";
 import { bitmaps } from "./bitmap/rows.ts";
 import { bloomFilters } from "./bloom/rows.ts";
-import { clusterFamily } from "./cluster/rows.ts";
+import { clusterFamily, trimSlotsFamily } from "./cluster/rows.ts";
 import { commandFamily } from "./command/rows.ts";
 import { connectionFamily } from "./connection/rows.ts";
 import { countMinSketches } from "./count-min/rows.ts";
@@ -48,6 +48,7 @@ export const families: readonly Family[] = [
   sorting,
   databases,
   clusterFamily,
+  trimSlotsFamily,
   commandFamily,
   dumpFamily,
   migrationFamily,

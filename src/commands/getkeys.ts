@@ -181,7 +181,7 @@ function addFound({ find, flags }: KeySpec, begin: number, words: Words, found: 
     const count = first + countIndex < words.count ? words.integer(first + countIndex) : undefined;
     if (count === undefined || count < 0n) return false;
     first += firstKey;
-    last = (first + (asInt(count) - 1) * step) | 0;
+    last = first + (Number(count) - 1) * step;
   }
   if (last >= words.count || last < first || first >= words.count) return false;
   for (let at = first; at <= last; at += step) found.add(at, flags);

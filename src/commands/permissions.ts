@@ -96,7 +96,7 @@ export class PermissionCheck {
     if (command.keys?.[0]?.flags.includes("not_key") !== false) return this.#keys.clear();
     // `redis.acl_check_cmd` accepts an incomplete request, for which a finder would read missing arguments.
     if (!this.table.acceptsCount(id, args.count)) return this.#findFirstKey(id, args);
-    // The specs do not match a request that omits optional keys, such as `PFMERGE destination`.
+    // The specs do not match a request that omits optional keys.
     if (!findKeysBySpecs(this.table, id, args, this.#keys) && this.table.hasPlainKeys[id] === 1)
       this.#findFirstKey(id, args);
     // A spec stops at the first occurrence of its keyword, but the command may use a later one, as in

@@ -223,8 +223,6 @@ export interface Command {
   readonly listsNames?: true;
   /** The command changes the client's database. */
   readonly selectsDatabase?: true;
-  /** How the command departs from its flags: scripts may call it, or it fails when memory is full. */
-  readonly inRedis8?: "scriptable" | "denyoom";
   /** The command does not clear the client's ASKING flag, even if it is rejected. */
   readonly keepsAsking?: true;
   /**

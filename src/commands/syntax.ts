@@ -3,6 +3,7 @@
 //
 //   key                       a named argument. Its type comes from `typeOfName` and defaults to string
 //   increment:double          an explicit type: string, integer, double, key, pattern or unix-time
+//   auth~password             an argument that help texts show under the name after `~`
 //   key@1                     a key that belongs to key spec 1. By default, keys use specs 0, 1, … in order,
 //                             and any further keys use the last spec
 //   KEEPTTL  change=CH        a literal token. Its name is the token in lower case, or the part before `=`.
@@ -37,6 +38,8 @@ export type ArgumentType = (typeof argumentTypes)[number];
 export interface Argument {
   readonly name: string;
   readonly type: ArgumentType;
+  /** Default: `name`. */
+  readonly displayText?: string;
   readonly keySpec?: number;
   readonly token?: string;
   readonly since?: string;
@@ -81,7 +84,7 @@ export function parseSyntax(syntax: string, keySpecs: number): readonly Argument
  */
 const pieces = /(?:[^\s[\]()|"]+=)?"[^"]*"(?:\.\.\.)?|[\])]\.\.\.|[[\]()|]|[^\s[\]()|"]+/g;
 const word = /^(?:([^="]+)=)?(?:"([^"]*)"|([A-Z][A-Z0-9_-]*))(\.\.\.)?$/;
-const operand = /^(.*?)(?::(string|integer|double|key|pattern|unix-time))?(?:@(\d+))?(\.\.\.)?$/;
+const operand = /^(.*?)(?:~(.*?))?(?::(string|integer|double|key|pattern|unix-time))?(?:@(\d+))?(\.\.\.)?$/;
 
 interface Word {
   readonly name: string | undefined;
@@ -136,17 +139,23 @@ class Parser {
   /** Parses a name, followed by either an optional type or a parenthesized group. */
   #named(before: { token?: string }): Argument {
     const piece = this.#take() ?? this.#fail();
-    const [, name, explicitType, explicitSpec, repeats] = operand.exec(piece) ?? this.#fail();
+    const [, name, displayText, explicitType, explicitSpec, repeats] = operand.exec(piece) ?? this.#fail();
     if (name === undefined || !/^[^\s^![\]()|]+$/.test(name)) return this.#fail();
     if (this.#peek() === "(") return this.#group({ name, ...before });
     const type = (explicitType as ArgumentType | undefined) ?? typeOfName[name] ?? "string";
-    const multiple = repeats !== undefined;
-    if (explicitSpec === undefined && type !== "key") return argumentOf({ name, type, ...before, multiple });
+    const fields = {
+      name,
+      type,
+      ...(displayText !== undefined && { displayText }),
+      ...before,
+      multiple: repeats !== undefined,
+    };
+    if (explicitSpec === undefined && type !== "key") return argumentOf(fields);
     const keySpec =
       explicitSpec === undefined ? Math.min(this.#nextKeySpec, this.keySpecs - 1) : Number(explicitSpec);
     this.#nextKeySpec = keySpec + 1;
     // COMMAND INFO shows no key spec for JSON.DEBUG.
-    return argumentOf({ name, type, ...(keySpec >= 0 && { keySpec }), ...before, multiple });
+    return argumentOf({ ...fields, ...(keySpec >= 0 && { keySpec }) });
   }
 
   #group(head: { name: string; token?: string }): Argument {
@@ -212,11 +221,12 @@ export const syntaxText = ({ syntax = "", keys = [] }: Command): string =>
   parseSyntax(syntax, keys.length).map(formatArgument).join(" ");
 
 /** Formats an argument in the notation of the Redis command reference. */
-function formatArgument({ name, type, token, optional, multiple, multipleToken, parts }: Argument): string {
+function formatArgument(argument: Argument): string {
+  const { name, type, displayText = name, token, optional, multiple, multipleToken, parts } = argument;
   const inner = parts.map(formatArgument).join(type === "oneof" ? " | " : " ");
   if (type === "pure-token") return optional ? `[${token}]` : token || name.toUpperCase();
   const needsBrackets = type === "oneof" && (!optional || token !== undefined || multiple);
-  const value = needsBrackets ? `<${inner}>` : inner || name;
+  const value = needsBrackets ? `<${inner}>` : inner || displayText;
   const once = token === undefined ? value : `${token} ${value}`;
   const text = multiple ? `${once} [${multipleToken ? once : value} ...]` : once;
   return optional ? `[${text}]` : text;

@@ -145,7 +145,7 @@ const general = {
   daemonize: no(START),
   supervised: row(choice("upstart", "systemd", "auto", "no"), "no", START),
   pidfile: row(fileName(), "", START),
-  loglevel: row(extendedChoice(["debug", "verbose", "notice", "warning"], ["nothing"]), "notice"),
+  loglevel: row(choice("debug", "verbose", "notice", "warning", "nothing"), "notice"),
   logfile: row(fileName(), "", START),
   /** From Valkey 8.1, which lacks `json`. */
   "log-format": row(choice("legacy", "logfmt", "json"), "legacy"),
@@ -193,18 +193,17 @@ const keyspace = {
   maxmemory: row(memory({ max: 2n ** 64n - 1n }), "0"),
   "memory-ceiling": row(memory({ min: 2 ** 24, max: 2 ** 32 }), "4gb", { ...START, hidden: "row" }),
   "maxmemory-policy": row(
-    extendedChoice(
-      [
-        "volatile-lru",
-        "volatile-lfu",
-        "volatile-random",
-        "volatile-ttl",
-        "allkeys-lru",
-        "allkeys-lfu",
-        "allkeys-random",
-        "noeviction",
-      ],
-      ["volatile-lrm", "allkeys-lrm"],
+    choice(
+      "volatile-lru",
+      "volatile-lfu",
+      "volatile-random",
+      "volatile-ttl",
+      "volatile-lrm",
+      "allkeys-lru",
+      "allkeys-lfu",
+      "allkeys-random",
+      "allkeys-lrm",
+      "noeviction",
     ),
     "noeviction",
   ),
@@ -319,7 +318,7 @@ const replication = {
   "repl-diskless-sync-max-replicas": count(0, 0, INT_MAX),
   /** Decides only whether the received RDB is kept as the dump file. Loading is the same. */
   "repl-diskless-load": row(
-    extendedChoice(["disabled", "on-empty-db", "swapdb"], ["flushdb", "flush-before-load"]),
+    extendedChoice(["disabled", "on-empty-db", "swapdb", "flushdb"], ["flush-before-load"]),
     "disabled",
   ),
   "min-replicas-to-write": count(0, 0, INT_MAX, alias("min-slaves-to-write")),

@@ -207,7 +207,7 @@ export function soleValue<const W extends string>(value: W, refusal: string): Ki
   };
 }
 
-/** @param newer values that Redis 7.0 lacks. The error message omits them, so that it matches Redis 7.0. */
+/** @param newer values that only Valkey has. The error message omits them, so that it matches Redis. */
 export function extendedChoice<const W extends string>(options: readonly W[], newer: readonly W[]): Kind<W> {
   return {
     parse(words) {

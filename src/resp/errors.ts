@@ -294,7 +294,7 @@ export const NO_PASSWORD = fixed(
     "Are you sure your configuration is correct?",
 );
 export const HELLO_NO_AUTH = fixed(
-  "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO AUTH <user> <pass> " +
+  "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO <proto> AUTH <user> <pass> " +
     "option can be used to authenticate the client and select the RESP protocol version at the same time",
 );
 export const BAD_CLIENT_NAME = fixed(

@@ -25,6 +25,7 @@ import { clusterScan } from "./cluster-scan.ts";
 import { flushSlot, trimSlots } from "./flush-slots.ts";
 import { keyAt } from "../family.ts";
 
+/** Unlike in Redis, these lack `loading`: readiness checks and the operator commands rely on the LOADING error. */
 const readFlags = ["stale"] as const;
 
 const adminReadFlags = ["admin", "stale"] as const;
@@ -39,7 +40,7 @@ const perSlot = "O(N) for N slots.";
 
 const perRange = "O(N) if the ranges cover N slots.";
 
-const ranges = "start-slot_end-slot(start-slot:integer end-slot:integer)...";
+const ranges = "range(start-slot:integer end-slot:integer)...";
 
 const mutatingSubcommands: readonly Command[] = [
   {
@@ -145,7 +146,7 @@ const mutatingSubcommands: readonly Command[] = [
     complexity: "O(1)",
     summary: "Joins this node and another node into one cluster.",
     history: [["4.0.0", "`cluster_bus_port` names the other node's bus port."]],
-    syntax: "ip port [cluster_bus_port:integer ^4.0.0]",
+    syntax: "ip port [cluster-bus-port:integer ^4.0.0]",
     run: meet,
   },
   {
@@ -177,7 +178,7 @@ const mutatingSubcommands: readonly Command[] = [
     since: "3.0.0",
     complexity: "O(N) for N known nodes, plus the cost of FLUSHALL if the reset deletes the data.",
     summary: "Makes this node forget its cluster.",
-    syntax: "[hard_soft(HARD | SOFT)]",
+    syntax: "[reset-type(HARD | SOFT)]",
     run: changeCluster,
   },
   {
@@ -208,7 +209,7 @@ const mutatingSubcommands: readonly Command[] = [
     summary: "Starts or stops a key-by-key migration of a slot, or assigns the slot to a node.",
     history: [["8.0.0", "`TIMEOUT` is accepted, and has no effect in slotmesh."]],
     syntax:
-      "slot subcommand(IMPORTING node-id | MIGRATING node-id | NODE node-id | STABLE) [TIMEOUT timeout:integer ^8.0.0]",
+      "slot subcommand(IMPORTING importing~node-id | MIGRATING migrating~node-id | NODE node~node-id | STABLE) [TIMEOUT timeout:integer ^8.0.0]",
     allowedInReplicationStream: true,
     waitsForFailover: true,
     run: setSlot,
@@ -285,7 +286,7 @@ const readOnlySubcommands: readonly Command[] = [
   {
     name: "count-failure-reports",
     arity: 3,
-    flags: adminReadFlags,
+    flags: ["admin", "loading", "stale"],
     tips: nondeterministic,
     since: "3.0.0",
     complexity: "O(N) for N reports.",
@@ -312,7 +313,7 @@ const readOnlySubcommands: readonly Command[] = [
     tips: nondeterministic,
     databases: "selected",
     since: "3.0.0",
-    complexity: "O(log(N)) for a count of N.",
+    complexity: "O(N) for a count of N.",
     summary: "Lists this node's keys in a slot.",
     syntax: "slot count",
     run: keysInSlot,
@@ -341,7 +342,7 @@ const readOnlySubcommands: readonly Command[] = [
     name: "keyslot",
     anyMasterAnswers: true,
     arity: 3,
-    flags: readFlags,
+    flags: ["loading", "stale"],
     since: "3.0.0",
     complexity: "O(N) for a key name of N bytes.",
     summary: "Computes the hash slot of a key.",
@@ -351,7 +352,7 @@ const readOnlySubcommands: readonly Command[] = [
   {
     name: "links",
     arity: 2,
-    flags: readFlags,
+    flags: ["loading", "stale"],
     tips: nondeterministic,
     since: "7.0.0",
     complexity: perNode,
@@ -394,7 +395,7 @@ const readOnlySubcommands: readonly Command[] = [
     flags: adminReadFlags,
     tips: nondeterministic,
     since: "5.0.0",
-    complexity: "O(1)",
+    complexity: "O(N) for a master with N replicas.",
     summary: "Lists the replicas of a master.",
     syntax: "node-id",
     run: replicas,
@@ -416,7 +417,7 @@ const readOnlySubcommands: readonly Command[] = [
     flags: adminReadFlags,
     tips: nondeterministic,
     since: "3.0.0",
-    complexity: "O(1)",
+    complexity: "O(N) for a master with N replicas.",
     summary: "Lists the replicas of a master.",
     deprecated: { since: "5.0.0", replacedBy: "`CLUSTER REPLICAS`" },
     syntax: "node-id",
@@ -477,18 +478,6 @@ export const clusterFamily = family("cluster", [
     run: clusterScan,
   },
   {
-    name: "trimslots",
-    arity: -5,
-    flags: ["write"],
-    categories: ["keyspace", "dangerous"],
-    system: true,
-    since: "8.4.0",
-    complexity: "O(N) if the slots contain N keys.",
-    summary: "Deletes the keys of migrated slots. Accepted only from a Redis master or its AOF.",
-    syntax: `RANGES numranges:integer ${ranges}`,
-    run: trimSlots,
-  },
-  {
     name: "asking",
     arity: 1,
     flags: ["fast"],
@@ -521,5 +510,19 @@ export const clusterFamily = family("cluster", [
     summary: "Turns off READONLY mode for this connection.",
     usesConnectionState: true,
     run: readWrite,
+  },
+]);
+
+export const trimSlotsFamily = family("server", [
+  {
+    name: "trimslots",
+    arity: -5,
+    flags: ["write"],
+    categories: ["keyspace", "dangerous"],
+    since: "8.4.0",
+    complexity: "O(N) if the slots contain N keys.",
+    summary: "Deletes the keys of migrated slots. Accepted only from a Redis master or its AOF.",
+    syntax: "RANGES ranges(numranges:integer slots(startslot:integer endslot:integer)...)",
+    run: trimSlots,
   },
 ]);

@@ -162,7 +162,7 @@ function writeArgument(argument: Argument, reply: Reply): void {
   if (argument.optional) flags.push("optional");
   if (argument.multiple) flags.push("multiple");
   if (argument.multipleToken) flags.push("multiple_token");
-  const displayText = parts.length === 0 ? name : undefined;
+  const displayText = parts.length === 0 ? (argument.displayText ?? name) : undefined;
   const optionalFields = [displayText, keySpec, token, since, deprecatedSince, flags[0], parts[0]];
   reply.map(2 + optionalFields.filter((field) => field !== undefined).length);
   writeText("name", name, reply);

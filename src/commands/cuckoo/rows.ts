@@ -36,6 +36,7 @@ export const cuckooFilters = family("cf", [
     arity: -1,
     flags: ["write", "module", "fast"],
     keys: [keyAt(1, "RW", "access", "update")],
+    categories: ["read", "-write"], // as in Redis. In @write, a stored `+@write` would gain the command
     isQuick: false,
     since: "8.0.0",
     complexity: "O(N*S), for N items and S sub-filters.",

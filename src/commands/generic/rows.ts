@@ -255,7 +255,7 @@ export const generic = family("generic", [
     since: "1.0.0",
     complexity: "O(1)",
     summary: "Returns the name of a random key.",
-    tips: ["request_policy:all_shards", "nondeterministic_output"],
+    tips: ["request_policy:all_shards", "response_policy:special", "nondeterministic_output"],
     deletesExpiredKeys: true,
     usesDatabase: true,
     run: randomkey,
@@ -294,7 +294,7 @@ export const generic = family("generic", [
     complexity: "O(1) per call. Following the cursor through all N keys takes O(N) in total.",
     summary: "Iterates over the keys with a cursor.",
     syntax: "cursor [MATCH pattern] [COUNT count] [TYPE type ^6.0.0]",
-    tips: ["nondeterministic_output", "request_policy:special"],
+    tips: ["nondeterministic_output", "request_policy:special", "response_policy:special"],
     history: [["6.0.0", "`TYPE` filters the keys by data type."]],
     deletesExpiredKeys: true,
     usesDatabase: true,
@@ -427,9 +427,9 @@ export const migrateFamily = family("generic", [
       ["6.0.0", "`AUTH2` sends a username and a password to the target."],
     ],
     syntax:
-      'host port key_or_empty_string(key | empty_string="") destination-db:integer timeout:integer [COPY ^3.0.0] ' +
-      "[REPLACE ^3.0.0] [authentication([AUTH password ^4.0.7] | " +
-      "[AUTH2 username_password(username password) ^6.0.0])] [KEYS key... ^3.0.6]",
+      'host port key-selector(key | empty-string="") destination-db:integer timeout:integer [COPY ^3.0.0] ' +
+      "[REPLACE ^3.0.0] [authentication(AUTH auth~password ^4.0.7 | " +
+      "AUTH2 auth2(username password) ^6.0.0)] [KEYS keys~key:key... ^3.0.6]",
     run: migrate,
   },
 ]);

@@ -10,10 +10,10 @@ const WITH_OPTIONS = "[WITHCOORD] [WITHDIST] [WITHHASH]";
 const ORDER = "[order(ASC | DESC)]";
 const POLYGON =
   "polygon(BYPOLYGON num-vertices:integer vertices(longitude:double latitude:double)...) ^9.0.0";
-const SHAPE = `from(FROMMEMBER member | FROMLONLAT longitude_latitude(longitude:double latitude:double)) by(circle(BYRADIUS radius:double ${UNIT}) | box(BYBOX width:double height:double ${UNIT}) | ${POLYGON}) ${ORDER} [count(COUNT count [ANY])]`;
-const STORE_OPTIONS = "[STORE key] [STOREDIST key]";
-const AROUND_POINT = `key longitude:double latitude:double radius:double ${UNIT} ${WITH_OPTIONS} [count(COUNT count [ANY ^6.2.0])] ${ORDER}`;
-const AROUND_MEMBER = `key member radius:double ${UNIT} ${WITH_OPTIONS} [count(COUNT count [ANY])] ${ORDER}`;
+const SHAPE = `from(FROMMEMBER member | FROMLONLAT fromlonlat(longitude:double latitude:double)) by(circle(BYRADIUS radius:double ${UNIT}) | box(BYBOX width:double height:double ${UNIT}) | ${POLYGON}) ${ORDER} [count-block(COUNT count [ANY])]`;
+const STORE_OPTIONS = "[store(STORE storekey~key:key | STOREDIST storedistkey~key:key)]";
+const AROUND_POINT = `key longitude:double latitude:double radius:double ${UNIT} ${WITH_OPTIONS} [count-block(COUNT count [ANY ^6.2.0])] ${ORDER}`;
+const AROUND_MEMBER = `key member radius:double ${UNIT} ${WITH_OPTIONS} [count-block(COUNT count [ANY])] ${ORDER}`;
 
 const UPPER_UNITS = ["7.0.0", "Units are case-insensitive."] as const;
 const ANY_OPTION = ["6.2.0", "With `ANY`, the search stops as soon as it has `COUNT` matches."] as const;
@@ -56,7 +56,7 @@ export const geospatial = family("geo", [
     complexity: "O(log(N)) per member, in a sorted set of N members.",
     summary: "Adds members to a geospatial index, or updates their coordinates.",
     syntax:
-      "key [condition(NX | XX) ^6.2.0] [change=CH ^6.2.0] longitude_latitude_member(longitude:double latitude:double member)...",
+      "key [condition(NX | XX) ^6.2.0] [change=CH ^6.2.0] data(longitude:double latitude:double member)...",
     history: [["6.2.0", "`NX` and `XX` make the write conditional, and `CH` counts updates too."]],
     repliesFirst: true,
     run: engine.geoadd,
@@ -67,7 +67,7 @@ export const geospatial = family("geo", [
     flags: ["readonly"],
     keys: [keyAt(1, "RO", "access")],
     since: "3.2.0",
-    complexity: "O(log(N))",
+    complexity: "O(1)",
     summary: "Measures how far apart two members are.",
     syntax: `key member1 member2 [${UNIT}]`,
     run: engine.geodist,
@@ -78,9 +78,9 @@ export const geospatial = family("geo", [
     flags: ["readonly"],
     keys: [keyAt(1, "RO", "access")],
     since: "3.2.0",
-    complexity: "O(log(N)) per member, in an index of N members.",
+    complexity: "O(1) per member.",
     summary: "Returns the positions of members as standard geohash strings.",
-    syntax: "key member...",
+    syntax: "key [member...]",
     run: engine.geohash,
   },
   {
@@ -89,9 +89,9 @@ export const geospatial = family("geo", [
     flags: ["readonly"],
     keys: [keyAt(1, "RO", "access")],
     since: "3.2.0",
-    complexity: "O(N) for N members in the request.",
+    complexity: "O(1) per member.",
     summary: "Returns the stored coordinates of each given member.",
-    syntax: "key member...",
+    syntax: "key [member...]",
     run: engine.geopos,
   },
   {
@@ -120,7 +120,7 @@ export const geospatial = family("geo", [
     complexity: RADIUS_COMPLEXITY,
     summary: "Returns the members within a radius of a point.",
     syntax: AROUND_POINT,
-    history: [ANY_OPTION],
+    history: [ANY_OPTION, UPPER_UNITS],
     deprecated: { since: "6.2.0", replacedBy: "`GEOSEARCH` using `BYRADIUS`" },
     run: engine.georadiusRo,
   },
@@ -134,7 +134,7 @@ export const geospatial = family("geo", [
     complexity: RADIUS_COMPLEXITY,
     summary: "Returns or stores the members within a radius of another member.",
     syntax: `${AROUND_MEMBER} ${STORE_OPTIONS}`,
-    history: [UPPER_UNITS],
+    history: [ANY_OPTION, UPPER_UNITS],
     deprecated: {
       since: "6.2.0",
       replacedBy: "`GEOSEARCH` or `GEOSEARCHSTORE` using `FROMMEMBER` and `BYRADIUS`",
@@ -154,6 +154,7 @@ export const geospatial = family("geo", [
       since: "6.2.0",
       replacedBy: "`GEOSEARCH` using `FROMMEMBER` and `BYRADIUS`",
     },
+    history: [ANY_OPTION, UPPER_UNITS],
     run: engine.georadiusbymemberRo,
   },
   {

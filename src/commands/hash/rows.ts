@@ -7,7 +7,7 @@ import { fieldExpiryRows } from "./expiry-rows.ts";
 
 const WHOLE_COMPLEXITY = "O(N) for a hash of N fields.";
 
-const PAIRS = "key field_value(field value)...";
+const PAIRS = "key data(field value)...";
 
 export const hashes = family("hash", [
   {
@@ -148,7 +148,7 @@ export const hashes = family("hash", [
     since: "2.8.0",
     complexity: "O(1) per call. Following the cursor through all N elements takes O(N) in total.",
     summary: "Iterates over the fields and values of a hash with a cursor.",
-    syntax: "key cursor [MATCH pattern] [COUNT count] [NOVALUES ^7.4.0]",
+    syntax: "key cursor [MATCH pattern] [COUNT count] [NOVALUES]",
     tips: ["nondeterministic_output"],
     run: engine.hscan,
   },

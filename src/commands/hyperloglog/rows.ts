@@ -5,6 +5,7 @@ import { engine } from "../../engine/exports.ts";
 import { unknownPfdebug } from "../../resp/errors.ts";
 import type { Context } from "../context.ts";
 import { family, keyAt, keysFrom, withNotes } from "../family.ts";
+import type { KeyFinder } from "../getkeys.ts";
 
 /**
  * Rejects an unknown PFDEBUG subcommand. Valid subcommands never reach this handler: they run in the engine
@@ -13,6 +14,16 @@ import { family, keyAt, keysFrom, withNotes } from "../family.ts";
 function pfdebug(_ctx: Context, args: Args): never {
   throw unknownPfdebug(args.latin1(1));
 }
+
+const DESTINATION_FLAGS = ["RW", "access", "insert"] as const;
+const SOURCE_FLAGS = ["RO", "access"] as const;
+
+/** The key specs require a source key, but PFMERGE does not. */
+const findMergedKeys: KeyFinder = (words, found) => {
+  found.add(1, DESTINATION_FLAGS);
+  for (let at = 2; at < words.count; at++) found.add(at, SOURCE_FLAGS);
+  return true;
+};
 
 export const hyperLogLogs = family("hyperloglog", [
   {
@@ -60,11 +71,12 @@ export const hyperLogLogs = family("hyperloglog", [
     name: "pfmerge",
     arity: -2,
     flags: ["write", "denyoom"],
-    keys: [keyAt(1, "RW", "access", "insert"), keysFrom(2, -1, 1, "RO", "access")],
+    keys: [keyAt(1, ...DESTINATION_FLAGS), keysFrom(2, -1, 1, ...SOURCE_FLAGS)],
+    findKeys: findMergedKeys,
     since: "2.8.9",
     complexity: "O(N) for N keys. Each key adds considerable work.",
     summary: "Merges HyperLogLogs into a destination HyperLogLog.",
-    syntax: "destkey:key sourcekey:key...",
+    syntax: "destkey:key [sourcekey:key...]",
     run: engine.pfmerge,
   },
   {

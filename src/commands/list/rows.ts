@@ -239,7 +239,7 @@ export const blockingLists = family("list", [
   {
     name: "blmove",
     arity: 6,
-    flags: ["write", "denyoom", "noscript", "blocking"],
+    flags: ["write", "denyoom", "blocking"],
     keys: [keyAt(1, "RW", "access", "delete"), keyAt(2, "RW", "insert")],
     since: "6.2.0",
     complexity: "O(1)",
@@ -275,7 +275,7 @@ export const blockingLists = family("list", [
   {
     name: "blpop",
     arity: -3,
-    flags: ["write", "noscript", "blocking"],
+    flags: ["write", "blocking"],
     keys: [keysFrom(1, -2, 1, "RW", "access", "delete")],
     since: "2.0.0",
     complexity: "O(N) for N keys.",
@@ -288,7 +288,7 @@ export const blockingLists = family("list", [
   {
     name: "brpop",
     arity: -3,
-    flags: ["write", "noscript", "blocking"],
+    flags: ["write", "blocking"],
     keys: [keysFrom(1, -2, 1, "RW", "access", "delete")],
     since: "2.0.0",
     complexity: "O(N) for N keys.",
@@ -301,7 +301,7 @@ export const blockingLists = family("list", [
   {
     name: "brpoplpush",
     arity: 4,
-    flags: ["write", "denyoom", "noscript", "blocking"],
+    flags: ["write", "denyoom", "blocking"],
     keys: [keyAt(1, "RW", "access", "delete"), keyAt(2, "RW", "insert")],
     since: "2.2.0",
     complexity: "O(1)",

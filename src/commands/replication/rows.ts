@@ -85,17 +85,19 @@ export const replicationFamily = family("server", [
   },
 ]);
 
+/** Redis also has these commands in @blocking, but a stored `+@blocking` would then gain them. */
+const WAIT_CATEGORIES = ["-keyspace", "-blocking", "connection"] as const;
+
 export const waitFamily = family("generic", [
   {
     name: "wait",
     waitsForWrites: true,
-    inRedis8: "scriptable",
     arity: 3,
-    flags: ["noscript"],
+    flags: ["blocking"],
     since: "3.0.0",
     complexity: "O(1)",
     summary: "Waits until a number of replicas have acknowledged this connection's writes.",
-    categories: ["-keyspace", "connection"],
+    categories: WAIT_CATEGORIES,
     tips: ["request_policy:all_shards", "response_policy:agg_min"],
     syntax: "numreplicas:integer timeout:integer",
     run: wait,
@@ -103,14 +105,13 @@ export const waitFamily = family("generic", [
   {
     name: "waitaof",
     waitsForWrites: true,
-    inRedis8: "scriptable",
     arity: 4,
-    flags: ["noscript"],
+    flags: ["blocking"],
     since: "7.2.0",
     complexity: "O(1)",
     summary:
       "Waits until this connection's writes are fsynced to the local AOF, to the AOFs of replicas, or both.",
-    categories: ["-keyspace", "connection"],
+    categories: WAIT_CATEGORIES,
     tips: ["request_policy:all_shards", "response_policy:agg_min"],
     syntax: "numlocal:integer numreplicas:integer timeout:integer",
     run: waitaof,

@@ -81,7 +81,7 @@ export const functionFamily = family("scripting", [
         since: "7.0.0",
         complexity: "O(N) for N functions.",
         summary: "Removes every function library.",
-        syntax: "[async(ASYNC | SYNC)]",
+        syntax: "[flush-type(ASYNC | SYNC)]",
         tips: ON_ALL,
         run: flush,
       },

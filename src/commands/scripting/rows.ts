@@ -112,7 +112,7 @@ export const scriptFamily = family("scripting", [
         since: "2.6.0",
         complexity: "O(N) for N cached scripts.",
         summary: "Empties the script cache.",
-        syntax: "[async(ASYNC | SYNC) ^6.2.0]",
+        syntax: "[flush-type(ASYNC | SYNC) ^6.2.0]",
         history: [["6.2.0", "`ASYNC` and `SYNC` request a non-blocking or a blocking flush."]],
         tips: ["request_policy:all_nodes", "response_policy:all_succeeded"],
         allowedInReplicationStream: true, // a Redis 6 master propagates SCRIPT FLUSH

@@ -35,10 +35,10 @@ const SAMPLES: Readonly<Record<string, (reply: Reply) => void>> = {
   },
   push: (reply) => {
     if (reply.protocol === 2) throw new ReplyError("ERR RESP2 is not supported by this command");
+    reply.bulk("Some real reply following the push reply");
     reply.push(2);
     reply.bulk("server-cpu-usage");
     reply.integer(42);
-    reply.bulk("Some real reply following the push reply");
   },
   verbatim: (reply) => reply.verbatim("txt", "This is a verbatim\nstring"),
   true: (reply) => reply.boolean(true),

@@ -54,7 +54,7 @@ export const moduleRow: Command = {
       flags: ["admin", "noscript", "no_async_loading"],
       since: "7.0.0",
       complexity: "O(1)",
-      syntax: "path [CONFIG... configs(name value)] [ARGS args(arg)...]",
+      syntax: "path [CONFIG... configs(name value)] [ARGS args...]",
       summary: "Returns an error: loadable modules are not supported.",
       run: refuse,
     },

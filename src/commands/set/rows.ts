@@ -91,7 +91,7 @@ export const sets = family("set", [
     name: "sinterstore",
     arity: -3,
     flags: ["write", "denyoom"],
-    keys: [keyAt(1, "RW", "update"), keysFrom(2, -1, 1, "RO", "access")],
+    keys: [keyAt(1, "OW", "update"), keysFrom(2, -1, 1, "RO", "access")],
     since: "1.0.0",
     complexity: SMALLEST,
     summary: "Stores the intersection of sets.",

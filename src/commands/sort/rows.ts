@@ -15,7 +15,7 @@ const STORED = withNotes(
 );
 
 const SYNTAX =
-  "key [BY pattern@1] [LIMIT offset_count(offset count)] [GET... pattern@1] [order(ASC | DESC)] [sorting=ALPHA]";
+  "key [BY by-pattern~pattern:pattern@1] [LIMIT limit(offset count)] [GET... get-pattern~pattern:pattern@1] [order(ASC | DESC)] [sorting=ALPHA]";
 
 const SHARED = {
   arity: -2,

@@ -76,7 +76,7 @@ export const streams = family("stream", [
     since: "5.0.0",
     complexity: "O(1) to append. Trimming N entries adds O(N).",
     syntax:
-      'key [NOMKSTREAM ^6.2.0] [condition(KEEPREF | DELREF | ACKED) ^8.2.0] [idmp(IDMPAUTO pid | IDMP idmp(pid iid)) ^8.6.0] [trim(strategy(MAXLEN | MINID ^6.2.0) [operator(equal="=" | approximately="~")] threshold [LIMIT count ^6.2.0])] id_or_auto(auto_id="*" | id) field_value(field value)...',
+      'key [NOMKSTREAM ^6.2.0] [condition(KEEPREF | DELREF | ACKED)] [idmp(IDMPAUTO pid | IDMP idmp(pid iid)) ^8.6.0] [trim(strategy(MAXLEN | MINID ^6.2.0) [operator(equal="=" | approximately="~")] threshold [LIMIT count ^6.2.0])] id-selector(auto-id="*" | id) data(field value)...',
     tips: ["nondeterministic_output"],
     history: [
       [
@@ -128,7 +128,7 @@ export const streams = family("stream", [
     since: "5.0.0",
     complexity: "O(log N) in a group with N pending entries.",
     syntax:
-      "key group consumer min-idle-time id... [IDLE ms:integer] [TIME unix-time-milliseconds] [RETRYCOUNT count] [FORCE] [JUSTID] [LASTID id]",
+      "key group consumer min-idle-time id... [IDLE ms:integer] [TIME unix-time-milliseconds] [RETRYCOUNT count] [FORCE] [JUSTID] [LASTID lastid]",
     tips: ["nondeterministic_output"],
     summary: "Transfers the given pending entries to a consumer.",
     run: engine.xclaim,
@@ -171,7 +171,8 @@ export const streams = family("stream", [
         keys: [keyAt(2, "RW", "insert")],
         since: "5.0.0",
         complexity: "O(1)",
-        syntax: 'key groupname id(id | new_id="$") [MKSTREAM] [ENTRIESREAD entries_read:integer]',
+        syntax:
+          'key group id-selector(id | new-id="$") [MKSTREAM] [ENTRIESREAD entriesread~entries-read:integer]',
         history: [["7.0.0", "`entries_read` sets the group's read counter."]],
         summary: "Creates a consumer group that reads the entries after an ID.",
         repliesFirst: true,
@@ -184,7 +185,7 @@ export const streams = family("stream", [
         keys: [keyAt(2, "RW", "insert")],
         since: "6.2.0",
         complexity: "O(1)",
-        syntax: "key groupname consumername",
+        syntax: "key group consumer",
         summary: "Adds a consumer to a group.",
         run: engine.xgroupcreateconsumer,
       },
@@ -195,7 +196,7 @@ export const streams = family("stream", [
         keys: [keyAt(2, "RW", "delete")],
         since: "5.0.0",
         complexity: "O(1)",
-        syntax: "key groupname consumername",
+        syntax: "key group consumer",
         summary: "Removes a consumer and its pending entries from a group.",
         run: engine.xgroupdelconsumer,
       },
@@ -206,7 +207,7 @@ export const streams = family("stream", [
         keys: [keyAt(2, "RW", "delete")],
         since: "5.0.0",
         complexity: "O(N) for a group with N pending entries.",
-        syntax: "key groupname",
+        syntax: "key group",
         summary: "Deletes a consumer group.",
         repliesFirst: true,
         run: engine.xgroupdestroy,
@@ -227,7 +228,7 @@ export const streams = family("stream", [
         keys: [keyAt(2, "RW", "update")],
         since: "5.0.0",
         complexity: "O(1)",
-        syntax: 'key groupname id(id | new_id="$") [ENTRIESREAD entries_read:integer]',
+        syntax: 'key group id-selector(id | new-id="$") [ENTRIESREAD entriesread~entries-read:integer]',
         history: [["7.0.0", "`entries_read` sets the group's read counter."]],
         summary: "Sets a consumer group's last delivered ID.",
         repliesFirst: true,
@@ -263,9 +264,15 @@ export const streams = family("stream", [
         keys: [keyAt(2, "RO", "access")],
         since: "5.0.0",
         complexity: "O(1)",
-        syntax: "key groupname",
+        syntax: "key group",
         tips: ["nondeterministic_output"],
         summary: "Lists the consumers of a group.",
+        history: [
+          [
+            "7.2.0",
+            "`idle` counts from the last attempt to read, and `inactive` from the last successful one.",
+          ],
+        ],
         run: engine.xinfoconsumers,
       },
       {
@@ -296,13 +303,22 @@ export const streams = family("stream", [
         keys: [keyAt(2, "RO", "access")],
         since: "5.0.0",
         complexity: "O(1)",
-        syntax: "key [FULL full([COUNT count])]",
+        syntax: "key [full-block(FULL [COUNT count])]",
         history: [
           ["6.0.0", "`FULL` includes the entries, groups and consumers in the reply."],
           [
             "7.0.0",
             "The stream reports `entries-added`, `max-deleted-entry-id` and `recorded-first-entry-id`, and each group reports `entries-read` and `lag`.",
           ],
+          [
+            "7.2.0",
+            "A consumer's `seen-time` is its last attempt to read, and `active-time` its last successful one.",
+          ],
+          [
+            "8.6.0",
+            "The stream reports its idempotent producers in `idmp-duration`, `idmp-maxsize`, `pids-tracked`, `iids-tracked`, `iids-added` and `iids-duplicates`.",
+          ],
+          ["8.8.0", "With `FULL`, each group reports `nacked-count`."],
         ],
         summary: "Returns a stream's length, IDs and other metadata.",
         run: engine.xinfostream,
@@ -365,8 +381,6 @@ export const streams = family("stream", [
     keys: [keysAfter("STREAMS", 1, [-1, 1, 2], "RO", "access")],
     findKeys: findStreamKeys,
     since: "5.0.0",
-    complexity:
-      "O(N) per stream, for N entries in the reply. A small `COUNT` bounds N. While M clients block on a stream, an XADD to it takes O(M).",
     syntax:
       "[COUNT count] [MAXCOUNT maxcount:integer ^8.10.0] [MAXSIZE maxsize:integer ^8.10.0] [BLOCK milliseconds] STREAMS streams(key... id...)",
     summary:
@@ -385,7 +399,7 @@ export const streams = family("stream", [
     complexity:
       "O(M) per stream, for M entries in the reply. A small `COUNT` bounds M. While N clients block on a stream, an XADD to it takes O(N).",
     syntax:
-      "GROUP group_consumer(group consumer) [COUNT count] [MAXCOUNT maxcount:integer ^8.10.0] [MAXSIZE maxsize:integer ^8.10.0] [BLOCK milliseconds] [CLAIM min-idle-time:integer ^8.4.0] [NOACK] STREAMS streams(key... id...)",
+      "GROUP group-block(group consumer) [COUNT count] [MAXCOUNT maxcount:integer ^8.10.0] [MAXSIZE maxsize:integer ^8.10.0] [BLOCK milliseconds] [CLAIM min-idle-time:integer] [NOACK] STREAMS streams(key... id...)",
     summary:
       "Reads new or pending entries as a member of a consumer group, optionally blocking until there are any.",
     run: engine.xreadgroup,
@@ -410,8 +424,7 @@ export const streams = family("stream", [
     keys: [keyAt(1, "RW", "update")],
     since: "5.0.0",
     complexity: "O(1)",
-    syntax:
-      "key last-id [ENTRIESADDED entries_added:integer ^7.0.0] [MAXDELETEDID max_deleted_entry_id ^7.0.0]",
+    syntax: "key last-id [ENTRIESADDED entries-added:integer ^7.0.0] [MAXDELETEDID max-deleted-id ^7.0.0]",
     history: [["7.0.0", "`entries_added` and `max_deleted_entry_id` set the rest of the stream's metadata."]],
     summary: "Sets a stream's last generated ID.",
     repliesFirst: true,
@@ -427,7 +440,7 @@ export const streams = family("stream", [
     complexity:
       "O(N) to discard N entries. The cost per entry is low, because whole blocks of entries are freed at once.",
     syntax:
-      'key trim(strategy(MAXLEN | MINID ^6.2.0) [operator(equal="=" | approximately="~")] threshold [LIMIT count ^6.2.0]) [condition(KEEPREF | DELREF | ACKED) ^8.2.0]',
+      'key trim(strategy(MAXLEN | MINID ^6.2.0) [operator(equal="=" | approximately="~")] threshold [LIMIT count ^6.2.0] [condition(KEEPREF | DELREF | ACKED)])',
     tips: ["nondeterministic_output"],
     history: [MINID, POLICIES],
     summary: "Deletes the oldest entries of a stream, down to a maximum length or a minimum ID.",

@@ -8,7 +8,7 @@ import { family, keyAt, keysCounted, keysFrom } from "../family.ts";
 const WITH_SCORE = ["7.2.0", "`WITHSCORE` includes the score in the reply."] as const;
 const COUNT_AGGREGATE = [
   "8.8.0",
-  "`AGGREGATE COUNT` scores a member by the inputs that contain it.",
+  "The aggregate `COUNT` scores a member by the inputs that contain it.",
 ] as const;
 
 export const sortedSets = family("sorted-set", [
@@ -20,7 +20,7 @@ export const sortedSets = family("sorted-set", [
     since: "1.2.0",
     complexity: "O(log(N)) per member, in a sorted set of N members.",
     syntax:
-      "key [condition(NX | XX) ^3.0.2] [comparison(GT | LT) ^6.2.0] [change=CH ^3.0.2] [increment=INCR ^3.0.2] score_member(score:double member)...",
+      "key [condition(NX | XX) ^3.0.2] [comparison(GT | LT) ^6.2.0] [change=CH ^3.0.2] [increment=INCR ^3.0.2] data(score:double member)...",
     history: [
       ["2.4.0", "One request can name several members."],
       [
@@ -207,7 +207,7 @@ export const sortedSets = family("sorted-set", [
     since: "1.2.0",
     complexity: "O(log(N)+M) to return M of N members.",
     syntax:
-      "key start stop [sortby(BYSCORE | BYLEX) ^6.2.0] [REV ^6.2.0] [LIMIT offset_count(offset count) ^6.2.0] [WITHSCORES]",
+      "key start stop [sortby(BYSCORE | BYLEX) ^6.2.0] [REV ^6.2.0] [LIMIT limit(offset count) ^6.2.0] [WITHSCORES]",
     history: [
       [
         "6.2.0",
@@ -225,7 +225,7 @@ export const sortedSets = family("sorted-set", [
     since: "2.8.9",
     complexity:
       "O(log(N)+M) to return M of N members. A small `LIMIT` count bounds M, which leaves O(log(N)).",
-    syntax: "key min max [LIMIT offset_count(offset count)]",
+    syntax: "key min max [LIMIT limit(offset count)]",
     deprecated: { since: "6.2.0", replacedBy: "`ZRANGE` using `BYLEX`" },
     summary: "Returns the members in a lexicographic range.",
     run: engine.zrangebylex,
@@ -238,7 +238,7 @@ export const sortedSets = family("sorted-set", [
     since: "1.0.5",
     complexity:
       "O(log(N)+M) to return M of N members. A small `LIMIT` count bounds M, which leaves O(log(N)).",
-    syntax: "key min:double max:double [WITHSCORES ^2.0.0] [LIMIT offset_count(offset count)]",
+    syntax: "key min:double max:double [WITHSCORES ^2.0.0] [LIMIT limit(offset count)]",
     history: [["2.0.0", "`WITHSCORES` includes the scores in the reply."]],
     deprecated: { since: "6.2.0", replacedBy: "`ZRANGE` using `BYSCORE`" },
     summary: "Returns the members in a score range.",
@@ -251,7 +251,7 @@ export const sortedSets = family("sorted-set", [
     keys: [keyAt(1, "OW", "update"), keyAt(2, "RO", "access")],
     since: "6.2.0",
     complexity: "O(log(N)+M) to store M of N members.",
-    syntax: "dst:key src:key min max [sortby(BYSCORE | BYLEX)] [REV] [LIMIT offset_count(offset count)]",
+    syntax: "dst:key src:key min max [sortby(BYSCORE | BYLEX)] [REV] [LIMIT limit(offset count)]",
     summary: "Stores a range of a sorted set under another key.",
     run: engine.zrangestore,
   },
@@ -262,7 +262,7 @@ export const sortedSets = family("sorted-set", [
     keys: [keyAt(1, "RO", "access")],
     since: "2.0.0",
     complexity: "O(log(N))",
-    syntax: "key member [WITHSCORE ^7.2.0]",
+    syntax: "key member [WITHSCORE]",
     history: [WITH_SCORE],
     summary: "Returns a member's rank, counted from the lowest score.",
     run: engine.zrank,
@@ -332,7 +332,7 @@ export const sortedSets = family("sorted-set", [
     since: "2.8.9",
     complexity:
       "O(log(N)+M) to return M of N members. A small `LIMIT` count bounds M, which leaves O(log(N)).",
-    syntax: "key max min [LIMIT offset_count(offset count)]",
+    syntax: "key max min [LIMIT limit(offset count)]",
     deprecated: { since: "6.2.0", replacedBy: "`ZRANGE` using `BYLEX` and `REV`" },
     summary: "Returns the members in a lexicographic range, in descending order.",
     run: engine.zrevrangebylex,
@@ -345,7 +345,7 @@ export const sortedSets = family("sorted-set", [
     since: "2.2.0",
     complexity:
       "O(log(N)+M) to return M of N members. A small `LIMIT` count bounds M, which leaves O(log(N)).",
-    syntax: "key max:double min:double [WITHSCORES] [LIMIT offset_count(offset count)]",
+    syntax: "key max:double min:double [WITHSCORES] [LIMIT limit(offset count)]",
     history: [["2.1.6", "A ( before `min` or `max` excludes that score."]],
     deprecated: { since: "6.2.0", replacedBy: "`ZRANGE` using `BYSCORE` and `REV`" },
     summary: "Returns the members in a score range, highest score first.",
@@ -358,7 +358,7 @@ export const sortedSets = family("sorted-set", [
     keys: [keyAt(1, "RO", "access")],
     since: "2.0.0",
     complexity: "O(log(N))",
-    syntax: "key member [WITHSCORE ^7.2.0]",
+    syntax: "key member [WITHSCORE]",
     history: [WITH_SCORE],
     summary: "Returns a member's rank, counted from the highest score.",
     run: engine.zrevrank,
@@ -442,7 +442,7 @@ export const blockingSortedSets = family("sorted-set", [
   {
     name: "bzpopmax",
     arity: -3,
-    flags: ["write", "noscript", "blocking", "fast"],
+    flags: ["write", "blocking", "fast"],
     keys: [keysFrom(1, -2, 1, "RW", "access", "delete")],
     since: "5.0.0",
     complexity: "O(log(N)) in a sorted set of N members.",
@@ -456,7 +456,7 @@ export const blockingSortedSets = family("sorted-set", [
   {
     name: "bzpopmin",
     arity: -3,
-    flags: ["write", "noscript", "blocking", "fast"],
+    flags: ["write", "blocking", "fast"],
     keys: [keysFrom(1, -2, 1, "RW", "access", "delete")],
     since: "5.0.0",
     complexity: "O(log(N)) in a sorted set of N members.",

@@ -26,8 +26,7 @@ export function routeOf(command: Command): Route {
   const { targets, merge } = fanOutOf(command) ?? {};
   // For example, the "key" of CLUSTERSCAN is a cursor.
   if (targets === "special") return { type: "refused" };
-  // With these merges, the shards' results may differ. MSETNX, for example, must be atomic, and only a single server
-  // can guarantee that.
+  // With these merges, the shards' results may differ.
   const canMerge = merge !== undefined && merge !== "least" && merge !== "first success";
   if (keys.length > 0) return targets === "owners" && canMerge ? { type: "split", merge } : { type: "whole" };
   // A command for all nodes is sent only to the masters. Replicas do not need the command: they receive

@@ -132,7 +132,7 @@ export class Admission {
     if (redirect !== undefined) return redirect;
     const { busy } = scripting;
     if (busy !== undefined) return (table.flags[id]! & flagBit.allow_busy) === 0 ? busy : undefined;
-    if ((closed & NEEDS_EVICTION) !== 0 && this.lacksMemory(client, id) && this.#needsMemory(closed, id))
+    if ((closed & NEEDS_EVICTION) !== 0 && this.lacksMemory(client, id) && (closed & NEEDS_MEMORY) !== 0)
       return errors.OUT_OF_MEMORY;
     const diskError = this.#diskError(closed, id);
     if (diskError !== undefined) return diskError;
@@ -235,10 +235,6 @@ export class Admission {
   #goesToMasters(id: number): boolean {
     const { router, table } = this.parts;
     return table.rows[id]!.command.coversCluster === true && router.bindsKeys;
-  }
-
-  #needsMemory(closed: number, id: number): boolean {
-    return (closed & NEEDS_MEMORY) !== 0 || this.parts.table.rows[id]!.command.inRedis8 === "denyoom";
   }
 
   #diskError(closed: number, id?: number): ReplyError | undefined {

@@ -2,11 +2,23 @@
 import { joinBytes } from "../../base/copies.ts";
 import type { CommandLogEntries, CommandLogEntry, CommandLogType } from "../../commands/administration.ts";
 
+type Totals = Readonly<Record<"count" | "sum" | "max", number>>;
+
+const NO_TOTALS: Totals = { count: 0, sum: 0, max: 0 };
+
+const including = (value: number, { count, sum, max } = NO_TOTALS): Totals => ({
+  count: count + 1,
+  sum: sum + value,
+  max: Math.max(max, value),
+});
+
 export class CommandLog implements CommandLogEntries {
   /** The smallest value that is logged. Infinity disables the log. */
   threshold = Infinity;
   /** Of the values that reached the threshold since CONFIG RESETSTAT. */
-  totals = { count: 0, sum: 0, max: 0 };
+  totals = NO_TOTALS;
+  /** The same, by command id. */
+  readonly totalsByCommand = new Map<number, Totals>();
   #limit = 128;
   /** Newest first. */
   #entries: CommandLogEntry[] = [];
@@ -21,9 +33,9 @@ export class CommandLog implements CommandLogEntries {
     this.#entries.length = Math.min(this.#entries.length, count);
   }
 
-  add(entry: Omit<CommandLogEntry, "id">): void {
-    const { count, sum, max } = this.totals;
-    this.totals = { count: count + 1, sum: sum + entry.value, max: Math.max(max, entry.value) };
+  add(entry: Omit<CommandLogEntry, "id">, commandId: number): void {
+    this.totals = including(entry.value, this.totals);
+    this.totalsByCommand.set(commandId, including(entry.value, this.totalsByCommand.get(commandId)));
     if (this.#limit === 0) return;
     this.#entries.unshift({ id: this.#nextId++, ...entry });
     if (this.#entries.length > this.#limit) this.#entries.length = this.#limit;
@@ -34,7 +46,8 @@ export class CommandLog implements CommandLogEntries {
   }
 
   resetTotals(): void {
-    this.totals = { count: 0, sum: 0, max: 0 };
+    this.totals = NO_TOTALS;
+    this.totalsByCommand.clear();
   }
 
   reset(): void {

@@ -69,7 +69,7 @@ export class CommandObserver implements LoggedArgs {
     if (latencyMonitor.thresholdMs > 0)
       latencyMonitor.record((flags & flagBit.fast) === 0 ? "command" : "fast-command", us / 1000);
     if (client.isBlockedOnKeys) client.pendingLogUs = us;
-    else if ((flags & flagBit.skip_slowlog) === 0) this.#record(commandLogs.slow, us, client);
+    else if ((flags & flagBit.skip_slowlog) === 0) this.#record(commandLogs.slow, us, client, this, id);
   }
 
   /** Records the sizes of the call whose arguments are in the argv table. */
@@ -80,7 +80,7 @@ export class CommandObserver implements LoggedArgs {
     if (!client.isWaiting) this.#record(commandLogs["large-reply"], replyBytes, client);
   }
 
-  /** Records a blocking command once it is served. The time spent blocked does not count. */
+  /** Records a blocking command once it is served or has timed out. The time spent blocked does not count. */
   recordUnblocked(client: ClientConnection, request: Args, extraUs: number, replyBytes: number): void {
     const { commandLogs } = this.parts;
     const us = client.pendingLogUs;
@@ -92,17 +92,26 @@ export class CommandObserver implements LoggedArgs {
   }
 
   /** @param args default: the arguments in the argv table */
-  #record(log: CommandLog, value: number, client: ClientConnection, args: LoggedArgs = this): void {
+  #record(
+    log: CommandLog,
+    value: number,
+    client: ClientConnection,
+    args: LoggedArgs = this,
+    id = client.lastCommand,
+  ): void {
     if (value < log.threshold) return;
     const [address, clientName] = client.isInScript ? ["", ""] : [client.address, client.name];
     const atSeconds = Math.floor(nowMs() / 1000);
-    log.add({
-      atSeconds,
-      value: Math.floor(value),
-      args: this.#truncatedArgs(args),
-      address,
-      clientName,
-    });
+    log.add(
+      {
+        atSeconds,
+        value: Math.floor(value),
+        args: this.#truncatedArgs(args),
+        address,
+        clientName,
+      },
+      id,
+    );
   }
 
   #truncatedArgs(args: LoggedArgs): readonly Uint8Array[] {

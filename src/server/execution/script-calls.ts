@@ -300,7 +300,7 @@ export class ScriptCalls {
     const { table } = this.parts;
     if (!table.acceptsCount(id, argc)) return WRONG_ARITY;
     const flags = table.flags[id]!;
-    if ((flags & flagBit.noscript) !== 0 && !this.#ignoresNoScript(id)) return NOT_ALLOWED;
+    if ((flags & flagBit.noscript) !== 0 && !this.parts.scripting.allowsAll) return NOT_ALLOWED;
     const isToken = client.name === READ_ONLY_CLIENT_NAME;
     if (isToken && ((flags & flagBit.admin) !== 0 || table.rows[id]!.command.listsNames === true))
       return READ_ONLY_TOKEN;
@@ -323,14 +323,6 @@ export class ScriptCalls {
     if (this.#lacksMemory && isDenyOom && !this.hasWritten) return OUT_OF_MEMORY;
     this.hasWritten = true;
     return undefined;
-  }
-
-  /** Scripts may call blocking commands, which then return at once. */
-  #ignoresNoScript(id: number): boolean {
-    const { scripting, table } = this.parts;
-    const isScriptable =
-      (table.flags[id]! & flagBit.blocking) !== 0 || table.rows[id]!.command.inRedis8 === "scriptable";
-    return scripting.allowsAll || isScriptable;
   }
 
   #routingError(client: ClientConnection, id: number, argc: number): string | undefined {

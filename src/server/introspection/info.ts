@@ -71,10 +71,9 @@ export class Info {
       const isNamed = requested.has(lowerName);
       const isWanted = isNamed || all || (byDefault && !NON_DEFAULT_SECTIONS.has(name));
       if (!isWanted || !this.has(name)) continue;
-      // Search and Hotkeys appear only on request or while their feature is in use.
+      // Search appears only on request or while an index exists.
       if (name === "Search" && !isNamed && !this.indexes.isActive) continue;
       const fields = this.sections[name](reader);
-      if (name === "Hotkeys" && !isNamed && fields.length === 0) continue;
       text += `${text === "" ? "" : "\r\n"}# ${name}\r\n${renderer.render(fields)}`;
     }
     return text;

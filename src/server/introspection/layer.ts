@@ -170,7 +170,7 @@ function createInfo(
       tracking,
       transactions,
     }),
-    ...seriesSections({ config, keys, stats, table }),
+    ...seriesSections({ commandLogs, config, keys, stats, table }),
     Memory: () => memoryFields(memoryUsage.memoryStats(), { config, functions, slotMigrations, stats }),
     Persistence: () => persistenceFields({ aof, changes, conditions, persistence, replica }),
     Threads: () => [

@@ -243,6 +243,7 @@ export class BlockedKeys implements Blocking {
 
   /** CLIENT UNBLOCK calls this during a request, which keeps its database. */
   #timeOut({ client, database, request, want }: BlockedClient, reply: Reply): void {
+    this.observer.recordUnblocked(client, request, 0, 0);
     if (want.timedOut === undefined) return reply.nullArray();
     const { acl, memory } = this.parts;
     // This reply contains data, and the user may have lost access while it waited.

@@ -1,18 +1,28 @@
-// Compares ACL with Redis 7.0 and 8.8: the rule language, the descriptions of users, and the permission checks.
-import { beforeAll, describe, expect, test } from "bun:test";
-import { isModuleRule, isPeerOnlyRule } from "../../../src/acl/peer-names.ts";
+// Compares ACL with Redis: the rule language, the descriptions of users, and the permission checks.
+import { beforeAll, expect, test } from "bun:test";
+import { isModuleRule } from "../../../src/acl/peer-names.ts";
 import { commandTable } from "../../../src/commands/families.ts";
 import { aclCategories } from "../../../src/commands/row.ts";
 import type { Row } from "../../../src/commands/table.ts";
 import type { Client } from "../../support/client.ts";
-import { hasPeer } from "../../support/peers.ts";
 import { type Random, seeded } from "../../support/random.ts";
-import type { Plain } from "../../support/resp.ts";
 import { useServerPair } from "../harness/server-pair.ts";
-import { exceedsRedis70Arity, newerRows, ownRows, redis70Rows } from "../harness/rows-by-version.ts";
+import { judgedRows } from "../harness/judged-rows.ts";
 import { mixCase } from "../harness/values.ts";
 
 type Words = readonly string[];
+
+/** Redis has these in @blocking. Here they are not, because a stored `+@blocking` would gain them. */
+const WAITS = new Set(["wait", "waitaof"]);
+
+const pair = useServerPair("alone");
+let admins: Client[];
+let rows: Row[];
+
+beforeAll(async () => {
+  admins = await connectBoth(3);
+  rows = (await judgedRows(pair.servers.theirs)).filter(({ fullName }) => !WAITS.has(fullName));
+});
 
 /** Returns the replies, which are the same on both servers. */
 async function expectSame(clients: Client[], requests: readonly Words[]): Promise<string[]> {
@@ -31,7 +41,7 @@ async function expectSame(clients: Client[], requests: readonly Words[]): Promis
 const times = <T>(count: number, make: () => T): T[] => Array.from({ length: count }, make);
 const split = (lines: readonly string[]): Words[] => lines.map((line) => line.split(" "));
 
-/** The peers have no modules, and therefore lack their categories. */
+/** The judge lacks the modules that add categories. */
 const CATEGORIES = aclCategories.filter((name) => !isModuleRule(`+@${name}`));
 const NAMES = ["a:1", "a:2", "b:1", "b", "a:*", "é", ""];
 const PATTERNS = ["a:*", "b*", "?:1", "[ab]:2", "é", "b", "a:\\*", "?*"];
@@ -51,7 +61,7 @@ function selectorRule(random: Random): string {
   const sign = random.pick(["+", "+", "-"]);
   return random.weighted([
     [5, () => mixCase(random, `${sign}@${random.pick(CATEGORIES)}`)],
-    [3, () => mixCase(random, sign + random.pick(redis70Rows).fullName)],
+    [3, () => mixCase(random, sign + random.pick(rows).fullName)],
     [1, () => random.pick(["+select|0", "+get|A:1", "+get|a:1", "+publish|b", "-module", "+module|list"])],
     [5, () => random.pick(["~", "~", "%R~", "%W~", "%rw~"]) + random.pick(PATTERNS)],
     [2, () => `&${random.pick(PATTERNS)}`],
@@ -72,20 +82,6 @@ function requestFor({ fullName, command }: Row, word: () => string, extra = 0): 
 }
 
 const isRunnable = ({ command, subcommands }: Row) => subcommands.length === 0 || command.run !== undefined;
-const UNSHARED = new Set([...newerRows, ...ownRows].map(({ fullName }) => fullName));
-const isShared = (name: string) =>
-  !UNSHARED.has(name) && !isPeerOnlyRule(`+${name}`) && !isModuleRule(`+${name}`);
-
-/**
- * Sorts the command rules, which redis-server lists in hash table order, and drops the commands that only one
- * server has.
- */
-function comparable(value: Plain): Plain {
-  if (Array.isArray(value)) return value.map(comparable);
-  if (typeof value !== "string" || !/^[+-]@all/.test(value)) return value;
-  const rules = value.split(" ").filter((rule) => isShared(rule.slice(1)));
-  return [...rules.filter((rule) => rule[1] === "@"), ...rules.filter((rule) => rule[1] !== "@").toSorted()];
-}
 
 const randomUser = (random: Random, ...first: Words): Words[] => [
   ["ACL", "SETUSER", "u", "reset", "on", "nopass", ...first],
@@ -100,148 +96,126 @@ const REQUESTS = split([
   "XREADGROUP GROUP g c STREAMS _ >", "PUBLISH _ m", "SPUBLISH _ m", "PING", "SELECT 0", "ACL WHOAMI", "GET",
 ]); // prettier-ignore
 
-function compareAcl(peer?: "redis"): void {
-  const pair = useServerPair("alone", peer);
-  const connectBoth = (protocol: 2 | 3 = 2) =>
-    Promise.all([pair.servers.theirs, pair.servers.ours].map((server) => server.connect({ protocol })));
-  let admins: Client[];
-  // WAIT is in @blocking since Redis 7.2. Here it is not, so that stored rules keep their meaning.
-  const isComparable = (name: string) => isShared(name) && (peer === undefined || name !== "wait");
+const connectBoth = (protocol: 2 | 3 = 2) =>
+  Promise.all([pair.servers.theirs, pair.servers.ours].map((server) => server.connect({ protocol })));
 
-  beforeAll(async () => {
-    admins = await connectBoth(3);
-  });
+test("every category has the same commands", async () => {
+  const [theirNames, ourNames] = await Promise.all(admins.map((client) => client.ask("ACL", "CAT")));
+  const shared = (theirNames as string[]).filter((name) => name !== "array");
+  expect(ourNames).toEqual([...shared, ..."json bloom search cuckoo cms topk tdigest timeseries".split(" ")]);
+  const judged = new Set(rows.map(({ fullName }) => fullName));
+  for (const category of CATEGORIES) {
+    const lists = await Promise.all(admins.map((client) => client.ask("ACL", "CAT", category)));
+    const [theirs, ours] = lists.map((names) =>
+      (names as string[]).filter((name) => judged.has(name)).toSorted(),
+    );
+    expect(ours).toEqual(theirs!);
+  }
+});
 
-  test("every category has the same commands", async () => {
-    const [theirNames, ourNames] = await Promise.all(admins.map((client) => client.ask("ACL", "CAT")));
-    const shared = (theirNames as string[]).filter((name) => isShared(`@${name}`));
-    expect(ourNames).toEqual([
-      ...shared,
-      ..."json bloom search cuckoo cms topk tdigest timeseries".split(" "),
-    ]);
-    for (const category of CATEGORIES) {
-      const lists = await Promise.all(admins.map((client) => client.ask("ACL", "CAT", category)));
-      const [theirs, ours] = lists.map((names) => (names as string[]).filter(isComparable).toSorted());
-      expect(ours).toEqual(theirs!);
+test("random rules get the same replies and produce the same users", () =>
+  seeded(async (random) => {
+    const rules = () =>
+      random.weighted([
+        [8, () => permissionRules(random)],
+        [4, () => [random.pick(USER_RULES)]],
+        [1, () => [random.pick(ODD_RULES)]],
+      ]);
+    for (let round = 0; round < 300; round++) {
+      const name = random.pick(["alice", "bob", "é"]);
+      const request = ["ACL", "SETUSER", name, ...times(random.below(5), rules).flat()];
+      await expectSame(admins, [
+        ["CONFIG", "SET", "acl-pubsub-default", random.pick(["resetchannels", "allchannels"])],
+        random.chance(0.05) ? ["ACL", "DELUSER", name, "nosuch"] : request,
+        ["CONFIG", "SET", "acl-pubsub-default", "resetchannels"],
+        ["ACL", "USERS"],
+      ]);
+      const [theirs, ours] = await Promise.all(admins.map((client) => client.ask("ACL", "GETUSER", name)));
+      expect(ours, request.join(" ")).toEqual(theirs!);
     }
-  });
+  }));
 
-  test("random rules get the same replies and produce the same users", () =>
-    seeded(async (random) => {
-      const rules = () =>
-        random.weighted([
-          [8, () => permissionRules(random)],
-          [4, () => [random.pick(USER_RULES)]],
-          [1, () => [random.pick(ODD_RULES)]],
-        ]);
-      for (let round = 0; round < 300; round++) {
-        const name = random.pick(["alice", "bob", "é"]);
-        const request = ["ACL", "SETUSER", name, ...times(random.below(5), rules).flat()];
-        await expectSame(admins, [
-          ["CONFIG", "SET", "acl-pubsub-default", random.pick(["resetchannels", "allchannels"])],
-          random.chance(0.05) ? ["ACL", "DELUSER", name, "nosuch"] : request,
-          ["CONFIG", "SET", "acl-pubsub-default", "resetchannels"],
-          ["ACL", "USERS"],
-        ]);
-        const [theirs, ours] = await Promise.all(admins.map((client) => client.ask("ACL", "GETUSER", name)));
-        if (peer === undefined) expect(comparable(ours!), request.join(" ")).toEqual(comparable(theirs!));
-        else expect(ours, request.join(" ")).toEqual(theirs!);
-      }
-    }));
+test("ACL DRYRUN agrees for every command with random rules and arguments", () =>
+  seeded(async (random) => {
+    const word = () => random.pick([...NAMES, "0", "1", "2", "GET", "SET", "KEYS"]);
+    const replies: string[] = [];
+    for (let round = 0; round < 30; round++) {
+      const requests = rows
+        // CLUSTER SYNCSLOTS transfers whole slots, so slotmesh also requires access to all keys.
+        .filter((row) => isRunnable(row) && row.fullName !== "cluster|syncslots")
+        // CLUSTER REPLICATE also takes Valkey's NO ONE.
+        .map((row) => requestFor(row, word, row.fullName === "cluster|replicate" ? 0 : random.below(4)));
+      await expectSame(admins, randomUser(random, round % 2 === 0 ? "+@all" : "-@all"));
+      replies.push(
+        ...(await expectSame(
+          admins,
+          requests.map((words) => ["ACL", "DRYRUN", "u"].concat(words)),
+        )),
+      );
+    }
+    for (const end of ["+OK", "' command", "' key", "' channel"])
+      expect(
+        replies.some((reply) => reply.endsWith(`${end}\r\n`)),
+        end,
+      ).toBe(true);
+  }));
 
-  test("ACL DRYRUN agrees for every command with random rules and arguments", () =>
-    seeded(async (random) => {
-      const word = () => random.pick([...NAMES, "0", "1", "2", "GET", "SET", "KEYS"]);
-      const replies: string[] = [];
-      for (let round = 0; round < 30; round++) {
-        const requests = redis70Rows
-          .filter((row) => isRunnable(row) && isComparable(row.fullName))
-          .map((row) => requestFor(row, word, random.below(4)))
-          .filter((words) => !exceedsRedis70Arity(words))
-          // Redis 7.0 checks no key of a PFMERGE without sources, although it writes the destination.
-          .filter((words) => peer !== undefined || words[0] !== "pfmerge" || words.length > 2);
-        await expectSame(admins, randomUser(random, round % 2 === 0 ? "+@all" : "-@all"));
-        replies.push(
-          ...(await expectSame(
-            admins,
-            requests.map((words) => ["ACL", "DRYRUN", "u"].concat(words)),
-          )),
-        );
-      }
-      for (const end of ["+OK", "' command", "' key", "' channel"])
-        expect(
-          replies.some((reply) => reply.endsWith(`${end}\r\n`)),
-          end,
-        ).toBe(true);
-    }));
+test("random requests get the same replies and log entries, also in transactions and scripts", () =>
+  seeded(async (random) => {
+    const plainRequest = () =>
+      random.pick(REQUESTS).map((word) => (word === "_" ? random.pick(NAMES) : word));
+    const inScript = (call: string) => ["EVAL", `return redis.${call}(unpack(ARGV))`, "0", ...plainRequest()];
+    const request = () =>
+      random.chance(0.7) ? plainRequest() : inScript(random.pick(["call", "pcall", "acl_check_cmd"]));
+    const clients = await connectBoth();
+    for (let round = 0; round < 60; round++) {
+      await expectSame(admins, [["ACL", "LOG", "RESET"], ...randomUser(random, "+@all", "%R~*")]);
+      await expectSame(clients, [["RESET"]]);
+      await expectSame(clients, [
+        ["AUTH", "nosuch", "x"], // Redis 8.8 replies to a failed AUTH only at the start of a pipeline
+        ["AUTH", "u", "x"],
+        ...times(30, request),
+      ]);
+      await expectSame(clients, [["MULTI"], ...times(2, request)]);
+      await expectSame(clients, [["EXEC"]]);
+      const logs = await Promise.all(admins.map((client) => client.reply("ACL", "LOG", 100)));
+      const [theirs, ours] = logs.map(({ raw }) =>
+        raw.toString("latin1").replaceAll(/age-seconds[^]*?user=| tot-net-in.*|:\d{13}/g, ""),
+      );
+      expect(ours).toBe(theirs!);
+    }
+  }));
 
-  test("random requests get the same replies and log entries, also in transactions and scripts", () =>
-    seeded(async (random) => {
-      const plainRequest = () =>
-        random.pick(REQUESTS).map((word) => (word === "_" ? random.pick(NAMES) : word));
-      const inScript = (call: string) => [
-        "EVAL",
-        `return redis.${call}(unpack(ARGV))`,
-        "0",
-        ...plainRequest(),
-      ];
-      const request = () =>
-        random.chance(0.7) ? plainRequest() : inScript(random.pick(["call", "pcall", "acl_check_cmd"]));
-      const clients = await connectBoth();
-      for (let round = 0; round < 60; round++) {
-        await expectSame(admins, [["ACL", "LOG", "RESET"], ...randomUser(random, "+@all", "%R~*")]);
-        await expectSame(clients, [["RESET"]]);
-        await expectSame(clients, [
-          ["AUTH", "nosuch", "x"], // Redis 8.8 replies to a failed AUTH only at the start of a pipeline
-          ["AUTH", "u", "x"],
-          ...times(30, request),
-        ]);
-        await expectSame(clients, [["MULTI"], ...times(2, request)]);
-        // Redis 8.8 does not check the keys again in EXEC, and slotmesh does.
-        if (peer === undefined) await expectSame(admins, randomUser(random, "+@all"));
-        await expectSame(clients, [["EXEC"]]);
-        const logs = await Promise.all(admins.map((client) => client.reply("ACL", "LOG", 100)));
-        const [theirs, ours] = logs.map(({ raw }) =>
-          raw.toString("latin1").replaceAll(/age-seconds[^]*?user=| tot-net-in.*|:\d{13}/g, ""),
-        );
-        expect(ours).toBe(theirs!);
-      }
-    }));
-
-  test("invalid ACL requests get the same errors", async () => {
-    await expectSame(admins, [
-      ["HELLO", "3", "AUTH", "nosuch", "x"],
-      ["ACL", "SETUSER", "a b"],
-      ...split([
+test("invalid ACL requests get the same errors", async () => {
+  await expectSame(admins, [
+    ["HELLO", "3", "AUTH", "nosuch", "x"],
+    ["ACL", "SETUSER", "a b"],
+    ...split([
       "ACL", "ACL nosuch", "ACL CAT nosuch", "ACL CAT read x", "ACL GENPASS 0", "ACL GENPASS 4097", "ACL GENPASS x",
       "ACL GENPASS 1 2", "ACL LOG x", "ACL LOG -1", "ACL LOG 1 2", "ACL DELUSER u default", "ACL GETUSER nosuch", "ACL LOAD",
       "ACL SAVE", "ACL DRYRUN nosuch GET k", "ACL DRYRUN default nosuch", "ACL DRYRUN default GET",
       "ACL DRYRUN default CONFIG nosuch", "ACL SETUSER u (+get ~k", "CLIENT KILL USER nosuch", "AUTH x", "AUTH a b c",
       "ACL GETUSER default",
     ]), // prettier-ignore
-    ]);
-  });
+  ]);
+});
 
-  test("a user without permissions may run only the commands that redis-server allows", async () => {
-    await expectSame(admins, [["ACL", "SETUSER", "denied", "reset", "on", "nopass"]]);
-    const allowedOn = async (server: typeof pair.servers.ours, rows: readonly Row[]) => {
-      const allowed: string[] = [];
-      let client = await server.connect();
-      for (const row of rows.filter(isRunnable)) {
-        const [, reply] = await client.pipeline([["AUTH", "denied", "x"], requestFor(row, () => "1")]);
-        if (reply!.raw.includes(`has no permissions to run the '${row.fullName}' command`)) continue;
-        allowed.push(row.fullName);
-        client = await server.connect();
-      }
-      return allowed.toSorted();
-    };
-    // Redis checks enable-module-command before the permissions.
-    const enabledRows = redis70Rows.filter(({ fullName }) => !/^module.*load/.test(fullName));
-    const theirs = await allowedOn(pair.servers.theirs, enabledRows);
-    expect(theirs).toEqual(["auth", "hello", "quit", "reset"]);
-    expect(await allowedOn(pair.servers.ours, commandTable.rows)).toEqual(theirs);
-  });
-}
-
-describe("Redis 7.0", () => compareAcl());
-describe.skipIf(!hasPeer("redis"))("Redis 8.8", () => compareAcl("redis"));
+test("a user without permissions may run only the commands that redis-server allows", async () => {
+  await expectSame(admins, [["ACL", "SETUSER", "denied", "reset", "on", "nopass"]]);
+  const allowedOn = async (server: typeof pair.servers.ours, tried: readonly Row[]) => {
+    const allowed: string[] = [];
+    let client = await server.connect();
+    for (const row of tried.filter(isRunnable)) {
+      const [, reply] = await client.pipeline([["AUTH", "denied", "x"], requestFor(row, () => "1")]);
+      if (reply!.raw.includes(`has no permissions to run the '${row.fullName}' command`)) continue;
+      allowed.push(row.fullName);
+      client = await server.connect();
+    }
+    return allowed.toSorted();
+  };
+  // Redis checks enable-module-command before the permissions.
+  const enabledRows = rows.filter(({ fullName }) => !/^module.*load/.test(fullName));
+  const theirs = await allowedOn(pair.servers.theirs, enabledRows);
+  expect(theirs).toEqual(["auth", "hello", "quit", "reset"]);
+  expect(await allowedOn(pair.servers.ours, commandTable.rows)).toEqual(theirs);
+});

@@ -240,7 +240,7 @@ test("the slow log truncates long requests and redacts passwords", () =>
     return entries.map((entry: unknown[]) => [entry[3], mask(String(entry[4])), entry[5]]);
   }));
 
-test("a blocked command is added to the slow log when it is served, but not when it times out", () =>
+test("a blocked command is added to the slow log when it is served or times out", () =>
   same(async (server) => {
     const [client, waiter] = [await server.connect(), await server.connect()];
     const id = String(await waiter.ask("CLIENT", "ID"));
@@ -257,6 +257,19 @@ test("a blocked command is added to the slow log when it is served, but not when
     await client.ok("CONFIG", "SET", "slowlog-log-slower-than", "10000");
     if (!Array.isArray(entries)) throw new Error("SLOWLOG GET did not return an array");
     return entries.map((entry: unknown[]) => entry[3]);
+  }));
+
+test("a blocked command counts in tot-cmds when it has replied", () =>
+  same(async (server) => {
+    const [client, waiter] = [await server.connect(), await server.connect()];
+    const id = String(await waiter.ask("CLIENT", "ID"));
+    const line = (): Promise<string> => client.text("CLIENT", "LIST", "ID", id);
+    const served = waiter.ask("BLPOP", "queue", "0");
+    await eventually(async () => / flags=b/.test(await line()), "the client is blocked");
+    const blocked = await line();
+    await client.must("RPUSH", "queue", "1");
+    await served;
+    return [blocked, await line()].map((text) => /tot-cmds=\d+/.exec(text)![0]);
   }));
 
 test("setting requirepass affects new connections, but not existing connections", () =>

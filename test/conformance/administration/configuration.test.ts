@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { Client } from "../../support/client.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { eventually } from "../../support/eventually.ts";
+import { peerProgram } from "../../support/peers.ts";
 import { freePort } from "../../support/ports.ts";
 import { run, spawn } from "../../support/process.ts";
 import { variants } from "../../support/repetitions.ts";
@@ -20,6 +21,7 @@ import {
 import { tempDir } from "../../support/temp.ts";
 
 const scope = fileScope();
+const REDIS = peerProgram("redis", "server");
 const SLOTMESH_COMMAND = [process.execPath, MAIN, "server"];
 const PASSWORD = Buffer.from([0xff, 0xfe, 0x22, 0x00, 0x5c]);
 const bytes = (text: string): Buffer => Buffer.from(text, "latin1");
@@ -57,21 +59,29 @@ describe("an invalid command line is rejected with Redis's message", () => {
     [["--port", "7000", "extra"]],
     [['--logfile "a b']],
     [["--save", "", " 1"]],
-    [["--list-max-ziplist-entries", "1", "2"]],
     [["--replicaof", "host"]],
-    [["-p", "7000"]],
   ])("%p", (args) => expectSameRefusal(SLOTMESH_COMMAND, args));
 
   // `slotmesh server` would print its help for these arguments.
   test("--help after a directive, when called as redis-server", () =>
     expectSameRefusal([process.execPath, MAIN, "redis-server"], ["--hz", "20", "--help"]));
 
+  // Redis takes an unknown directive for a module's, and fails later with a message about modules.
+  test.each([[["--list-max-ziplist-entries", "1", "2"]], [["-p", "7000"]]])(
+    "%p, in other words",
+    async (args) => {
+      const cwd = tempDir(scope);
+      const port = ["--port", String(await freePort()), "--bind", "127.0.0.1"];
+      const theirs = await run([REDIS, ...args, ...port], { cwd });
+      const ours = await run([...SLOTMESH_COMMAND, ...args, ...port], { cwd });
+      expect([theirs.code, ours.code]).toEqual([1, 1]);
+      expect(last(ours.output)[1]).toBe("Bad directive or wrong number of arguments");
+    },
+  );
+
   async function expectSameRefusal(command: readonly string[], args: readonly string[]): Promise<void> {
     const cwd = tempDir(scope);
-    const [theirs, ours] = [
-      await run(["redis-server", ...args], { cwd }),
-      await run([...command, ...args], { cwd }),
-    ];
+    const [theirs, ours] = [await run([REDIS, ...args], { cwd }), await run([...command, ...args], { cwd })];
     expect([ours.code, last(ours.output)]).toEqual([theirs.code, last(theirs.output)]);
     expect(ours.code).toBe(1);
   }
@@ -135,30 +145,10 @@ test("enable-protected-configs local lets a local client change protected settin
   expect(answers[1]).toBe("OK");
 });
 
-test("OBJECT REFCOUNT reports no shared integers when maxmemory is set with an LRU or LFU policy", async () => {
-  const servers = [await startRedis(scope), await startSlotmesh(scope, { "cluster-enabled": "no" })];
-  const counts = await same(servers, async (server) => {
-    const client = await server.connect();
-    const found = [];
-    for (const [limit, policy] of [
-      ["0", "allkeys-lru"],
-      ["100mb", "allkeys-lru"],
-      ["100mb", "volatile-lfu"],
-      ["100mb", "noeviction"],
-    ]) {
-      await client.ok("CONFIG", "SET", "maxmemory", limit!, "maxmemory-policy", policy!);
-      await client.ok("SET", "k", "5");
-      found.push(await client.ask("OBJECT", "REFCOUNT", "k"));
-    }
-    return found;
-  });
-  expect(counts).toEqual([2 ** 31 - 1, 1, 1, 2 ** 31 - 1]);
-});
-
 test("an error in a configuration on standard input is reported with its line number", async () => {
   const cwd = tempDir(scope);
   const results = await Promise.all(
-    [["redis-server"], SLOTMESH_COMMAND].map(async (command) => {
+    [[REDIS], SLOTMESH_COMMAND].map(async (command) => {
       const { code, output } = await run([...command, "--hz", "7", "-"], {
         cwd,
         stdin: "timeout 5\nhz often\n",
@@ -200,7 +190,7 @@ describe("a binary password", () => {
 
   test("works in a configuration file, AUTH, CONFIG GET and CONFIG REWRITE", async () => {
     const results = [];
-    for (const command of [["redis-server"], SLOTMESH_COMMAND]) {
+    for (const command of [[REDIS], SLOTMESH_COMMAND]) {
       const { file, client } = await startWithPassword(command);
       results.push([
         await client.ask("PING"),

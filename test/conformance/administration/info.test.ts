@@ -2,6 +2,8 @@
 import { expect, test } from "bun:test";
 import { fileScope } from "../../support/cleanup.ts";
 import { eventually } from "../../support/eventually.ts";
+import { parseInfo } from "../../support/info.ts";
+import { attachReplica } from "../../support/replication/replication.ts";
 import { encodeRequest } from "../../support/resp.ts";
 import { type Server, startSlotmesh, startRedis } from "../../support/servers.ts";
 
@@ -9,17 +11,40 @@ const scope = fileScope();
 const startBoth = (): Promise<Server[]> =>
   Promise.all([startRedis(scope), startSlotmesh(scope, { "cluster-enabled": "no" })]);
 
-test("INFO has all of Redis's fields, in the same order", async () => {
-  const servers = await startBoth();
-  const [theirs, ours] = await Promise.all(
-    servers.map(async (server) => {
-      const text = await (await server.connect()).text("INFO", "everything");
-      const names = text.split("\r\n").map((line) => line.replace(/:.*/, ""));
-      return names.filter((name) => !/^(cmdstat|latency_percentiles)_/.test(name)); // per-command fields have no defined order
-    }),
+const OMITTED: Readonly<Record<string, readonly string[]>> = {
+  "there are no I/O threads": [
+    "io_threaded_total_prefetch_batches",
+    "io_threaded_total_prefetch_entries",
+    "master_client_io_thread",
+  ],
+  "the event loop belongs to the runtime, and nodes may share it": [
+    "eventloop_cycles",
+    "eventloop_cycles_with_clients_processing",
+    "eventloop_duration_sum",
+    "instantaneous_eventloop_cycles_per_sec",
+    "instantaneous_eventloop_duration_usec",
+  ],
+  "the Keysizes histograms would add work to every write": ["db0_distrib_strings_sizes"],
+};
+
+/** Returns the field names of a master and its replica. */
+async function fieldNames(start: () => Promise<Server>): Promise<Set<string>> {
+  const [master, replica] = await Promise.all([start(), start()]);
+  await (await master.connect()).ok("SET", "k", "v");
+  await attachReplica(replica, master);
+  const texts = await Promise.all(
+    [master, replica].map(async (server) => (await server.connect()).text("INFO", "all")),
   );
-  const known = new Set(theirs);
-  expect(ours!.filter((name) => known.has(name))).toEqual(theirs!);
+  const names = [...parseInfo(texts.join("")).keys()];
+  return new Set(names.filter((name) => !/^(cmdstat|errorstat|latency_percentiles)_/.test(name)));
+}
+
+test("INFO has all of Redis's fields except the listed ones, in the same order", async () => {
+  const flags = { "cluster-enabled": "no", appendonly: "yes", "repl-diskless-sync-delay": 0 };
+  const theirs = await fieldNames(() => startRedis(scope, flags));
+  const ours = await fieldNames(() => startSlotmesh(scope, flags));
+  expect([...theirs.difference(ours)].toSorted()).toEqual(Object.values(OMITTED).flat().toSorted());
+  expect([...ours].filter((name) => theirs.has(name))).toEqual([...theirs].filter((name) => ours.has(name)));
 });
 
 test("MEMORY STATS has Redis's fields, in the same order", async () => {
@@ -51,6 +76,44 @@ test("INFO counts blocked clients and blocked clients with a timeout", async () 
     }),
   );
   expect(ours).toBe(theirs!);
+});
+
+test("expired_keys counts the writes whose expiry time has passed", async () => {
+  const [theirs, ours] = await Promise.all(
+    (await startBoth()).map(async (server) => {
+      const client = await server.connect();
+      await client.ok("SET", "k", "v");
+      const { value } = await client.reply("DUMP", "k");
+      await client.ok("RESTORE", "r", 1, value.kind === "bulk" ? value.bytes : "", "ABSTTL");
+      for (const key of ["k", "none"]) await client.ok("SET", key, "v", "PXAT", 1);
+      await client.must("INCREX", "n", "PXAT", 1);
+      return parseInfo(await client.text("INFO", "stats")).get("expired_keys");
+    }),
+  );
+  expect(ours).toBe(theirs!);
+  expect(ours).toBe("4");
+});
+
+test("INFO commandstats counts the entries of each command in the slow log", async () => {
+  const [theirs, ours] = await Promise.all(
+    (await startBoth()).map(async (server) => {
+      const client = await server.connect();
+      await client.ok("CONFIG", "SET", "slowlog-log-slower-than", 0);
+      await client.mustAll([
+        ["GET", "k"],
+        ["GET", "k"],
+        ["CONFIG", "SET", "slowlog-log-slower-than", -1],
+        ["GET", "k"],
+        ["ECHO", "x"],
+      ]);
+      const fields = parseInfo(await client.text("INFO", "commandstats"));
+      return ["get", "echo"].map((name) =>
+        fields.get(`cmdstat_${name}`)!.replace(/(usec\w*|ms_\w+)=[\d.]+/g, "$1"),
+      );
+    }),
+  );
+  expect(ours).toEqual(theirs!);
+  expect(ours![0]).toContain("slowlog_count=2");
 });
 
 test("INFO latencystats lists executed commands even if no percentiles are configured", async () => {

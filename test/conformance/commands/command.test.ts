@@ -1,207 +1,179 @@
-// Compares COMMAND with redis-server: the metadata of every command and subcommand in slotmesh's command
-// table, and the keys that COMMAND GETKEYS extracts.
+// Compares COMMAND with Redis: the metadata of every command and subcommand, and the keys that COMMAND GETKEYS
+// extracts. Valkey judges the commands that only Valkey has.
 import { beforeAll, expect, test } from "bun:test";
-import type { Server } from "../../../src/commands/context.ts";
 import { commandTable } from "../../../src/commands/families.ts";
-import { notFound, wrongArity } from "../../../src/commands/refusal.ts";
-import type { Handler } from "../../../src/commands/row.ts";
-import { CommandTable, UNKNOWN } from "../../../src/commands/table.ts";
-import { ReplyError } from "../../../src/resp/errors.ts";
-import { Reply } from "../../../src/resp/reply.ts";
+import type { Row } from "../../../src/commands/table.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
-import { redisFamilies } from "../../support/commands/redis-rows.ts";
-import { plain, type Plain, ReplyReader, type Value } from "../../support/resp.ts";
-import { startRedis } from "../../support/servers.ts";
-import { TextArena, TextArgs } from "../../support/engine/text-args.ts";
+import { hasPeer, startPeer } from "../../support/peers.ts";
+import { type Random, seeded } from "../../support/random.ts";
+import { plain, type Plain, type Value } from "../../support/resp.ts";
 import { factsOf } from "../harness/command-facts.ts";
-import {
-  exceedsRedis70Arity,
-  isNewerThanRedis70,
-  moduleRows,
-  newerRows,
-  ownRows,
-  redis70Rows,
-  WIDENED_COMMANDS,
-} from "../harness/rows-by-version.ts";
+import { judgedRows } from "../harness/judged-rows.ts";
+import { useServerPair } from "../harness/server-pair.ts";
+
+/** The flags and categories that only Redis has, with the commands that lack them here. */
+const OMITTED: Readonly<Record<string, readonly string[]>> = {
+  // A stored `+@blocking` would gain these commands.
+  "@blocking": ["wait", "waitaof"],
+  // Readiness checks rely on the LOADING error.
+  loading: ["info", "myid", "nodes", "replicas", "shards", "slaves", "slots"].map(
+    (name) => `cluster|${name}`,
+  ),
+};
+
+/** The arguments and history entries from Valkey and from Redis 8.10, by their name or version. */
+const ADDED: Readonly<Record<string, readonly string[]>> = {
+  "cluster|setslot": ["timeout", "8.0.0"],
+  geosearch: ["polygon"],
+  geosearchstore: ["polygon"],
+  xread: ["maxcount", "maxsize"],
+  xreadgroup: ["maxcount", "maxsize"],
+  zscan: ["noscores", "8.0.0"],
+};
+
+/** Commands that Redis lacks, or has with fewer forms. */
+const OF_VALKEY = [
+  "client|capa", "clusterscan", "cluster|cancelslotmigrations", "cluster|flushslot", "cluster|getslotmigrations",
+  "cluster|migrateslots", "cluster|replicate", "commandlog", "commandlog|get", "commandlog|help", "commandlog|len",
+  "commandlog|reset", "delifeq", "script|show",
+]; // prettier-ignore
+/** The commands of Redis 8.10, and slotmesh's own. Each server has its own protocol behind CLUSTER SYNCSLOTS. */
+const UNJUDGED = [
+  "blmovem",
+  "lmovem",
+  "sdiffcard",
+  "sunioncard",
+  "cluster|recover",
+  "cluster|syncslots",
+  "waitbucket",
+];
 
 const scope = fileScope();
-let redis: Record<2 | 3, Client>;
+const pair = useServerPair("alone");
+let rows: Row[];
 
 beforeAll(async () => {
-  const server = await startRedis(scope);
-  redis = { 2: await server.connect(), 3: await server.connect({ protocol: 3 }) };
+  const shared = await judgedRows(pair.servers.theirs);
+  rows = shared.filter(({ fullName }) => !OF_VALKEY.includes(fullName) && !UNJUDGED.includes(fullName));
 });
 
-/**
- * Returns slotmesh's reply to a COMMAND request, by calling the command's handler directly without a server.
- */
-function ask(table: CommandTable, protocol: 2 | 3, ...words: string[]): Value {
-  const args = new TextArgs(words);
-  const arena = new TextArena();
-  const reply = new Reply(arena);
-  reply.protocol = protocol;
-  try {
-    run(table, args, reply);
-  } catch (error) {
-    if (!(error instanceof ReplyError)) throw error;
-    reply.error(error);
-  }
-  const reader = new ReplyReader();
-  reader.feed(arena.bytes.subarray(0, arena.end));
-  const read = reader.next();
-  expect(reader.rest.length).toBe(0);
-  return read!.value;
+const connectBoth = (protocol: 2 | 3): Promise<[theirs: Client, ours: Client]> =>
+  Promise.all([pair.servers.theirs.connect({ protocol }), pair.servers.ours.connect({ protocol })]);
+
+/** Returns the elements of an array, or the names and values of a map, as RESP2 would list them. */
+const elementsOf = (value: Value): readonly Value[] =>
+  value.kind === "map" ? value.pairs.flat() : "items" in value ? value.items : [];
+
+/** Like `plain`, with the RESP type of every part. */
+function typed(value: Value, childrenOf: (value: Value) => readonly Value[]): Plain {
+  const isAggregate = value.kind === "map" || "items" in value;
+  return [
+    value.kind,
+    ...(isAggregate ? childrenOf(value).map((child) => typed(child, childrenOf)) : [plain(value)]),
+  ];
 }
 
-function run(table: CommandTable, args: TextArgs, reply: Reply): void {
-  let id = commandTable.lookup(args.bytes(0), 0, args.bytes(0).length);
-  if (args.count > 1) id = commandTable.lookup(args.bytes(1), 0, args.bytes(1).length, id);
-  if (id === UNKNOWN) throw notFound(commandTable, args);
-  if (!commandTable.acceptsCount(id, args.count)) throw wrongArity(commandTable, id);
-  const handler = commandTable.rows[id]!.command.run as unknown as (
-    ...given: [{ server: Pick<Server, "clusterEnabled" | "table"> }, TextArgs, Reply]
-  ) => ReturnType<Handler>;
-  handler({ server: { clusterEnabled: false, table } }, args, reply);
+/** Returns a command's COMMAND INFO without the subcommands, which have their own rows. */
+async function infoOf(client: Client, name: string, omitted: readonly string[] = []): Promise<Plain[]> {
+  const { value } = await client.reply("COMMAND", "INFO", name);
+  const kept = (list: Value) => elementsOf(list).filter((item) => !omitted.includes(String(plain(item))));
+  const fields = elementsOf(elementsOf(factsOf(value))[0]!);
+  expect(fields, name).toHaveLength(10);
+  return [...fields.slice(0, -1).map((field) => typed(field, kept)), fields.at(-1)!.kind];
 }
 
-/**
- * Normalizes a reply: reduces the prose to its facts, and sorts the subcommands, which redis-server returns in
- * hash table order. Sorting relies on the map and set types, which RESP2 lacks, so commands with subcommands
- * are compared only in RESP3.
- */
-function comparable(value: Value): Plain {
-  return inOrder(factsOf(value));
+/** Returns a command's COMMAND DOCS without the subcommands, the summaries of arguments, and the `added` entries. */
+async function docsOf(client: Client, name: string, added: readonly string[] = []): Promise<Plain> {
+  const isAdded = (entry: Value): boolean => {
+    const [first, second] = elementsOf(entry).map(plain);
+    return added.includes(String(first === "name" ? second : first));
+  };
+  const kept = (list: Value): Value[] => {
+    const elements = elementsOf(list);
+    const isArgument = elements.length > 0 && plain(elements[0]!) === "name";
+    const isDropped = (at: number): boolean => {
+      const [field, content] = [elements[at], elements[at + 1]];
+      if (field === undefined || content === undefined || at % 2 === 1) return false;
+      if (plain(field) === "history") return elementsOf(content).every(isAdded);
+      return plain(field) === (isArgument ? "summary" : "subcommands");
+    };
+    return elements.filter((element, at) => !isDropped(at) && !isDropped(at - 1) && !isAdded(element));
+  };
+  return typed(factsOf((await client.reply("COMMAND", "DOCS", name)).value), kept);
 }
 
-function inOrder(value: Value): Plain {
-  if (value.kind === "map") {
-    const pairs = value.pairs.map(([key, item]): readonly Plain[] => {
-      const name = plain(key);
-      const inner = inOrder(item);
-      return [name, name === "subcommands" ? sorted(inner) : inner];
-    });
-    return ["map", ...pairs];
-  }
-  if (value.kind !== "array" && value.kind !== "set") return [value.kind, plain(value)];
-  const { kind, items } = value;
-  const parts = items.map(inOrder);
-  return [kind, ...(items.length > 0 && items.every(isSubcommand) ? sorted(parts) : parts)];
-}
-
-function texts(value: Value): readonly string[] {
-  const items = plain(value);
-  if (!Array.isArray(items)) throw new Error("expected an array");
-  return items.map(String);
-}
-
-function isSubcommand(value: Value): boolean {
-  const name = value.kind === "array" ? value.items[0] : undefined;
-  return name?.kind === "bulk" && name.bytes.includes("|");
-}
-
-function isText(value: Value | undefined, text: string): boolean {
-  return value?.kind === "bulk" && value.bytes.toString() === text;
-}
-
-function sorted(items: Plain): readonly Plain[] {
-  if (!Array.isArray(items)) throw new Error("expected an array");
-  return items.toSorted((a, b) => (JSON.stringify(a) < JSON.stringify(b) ? -1 : 1));
-}
-
-async function expectSame(table: CommandTable, protocol: 2 | 3, ...words: string[]): Promise<void> {
-  const { value } = await redis[protocol].reply(...words);
-  expect(comparable(ask(table, protocol, ...words))).toEqual(comparable(value));
-}
-
-/** peers/command.test.ts compares the other commands with the peers. */
-const sameArityRows = redis70Rows.filter(({ fullName }) => !WIDENED_COMMANDS.has(fullName));
-
-test("COMMAND INFO and COMMAND DOCS match Redis for every command and subcommand that both servers have", async () => {
-  for (const row of sameArityRows) {
-    for (const protocol of row.subcommands.length > 0 ? ([3] as const) : ([2, 3] as const)) {
-      for (const form of ["INFO", "DOCS"]) {
-        const { value } = await redis[protocol].reply("COMMAND", form, row.fullName);
-        const theirs = withSharedSubcommands(value);
-        const described = ask(commandTable, protocol, "COMMAND", form, row.fullName);
-        const ours = withoutAdditions(withSharedSubcommands(described));
-        expect(comparable(ours), `${form} ${row.fullName}`).toEqual(comparable(theirs));
-      }
-    }
+test.each([2, 3] as const)("COMMAND INFO is the same for every command, in RESP%d", async (protocol) => {
+  const [theirs, ours] = await connectBoth(protocol);
+  for (const { fullName } of rows) {
+    const omitted = Object.keys(OMITTED).filter((word) => OMITTED[word]!.includes(fullName));
+    expect(await infoOf(ours, fullName), fullName).toEqual(await infoOf(theirs, fullName, omitted));
   }
 });
 
-test("slotmesh has all Redis commands", async () => {
-  const theirs = new Set(texts((await redis[2].reply("COMMAND", "LIST")).value));
-  const ours = new Set(texts(ask(commandTable, 2, "COMMAND", "LIST")));
-  const missing = [...theirs].filter((name) => !ours.has(name));
-  expect(missing).toEqual([]);
-  const extra = [...ours].filter((name) => !theirs.has(name));
-  expect(extra.toSorted()).toEqual(
-    [...newerRows, ...moduleRows, ...ownRows].map(({ fullName }) => fullName).toSorted(),
+test.each([2, 3] as const)(
+  "COMMAND DOCS has the same facts for every command, in RESP%d",
+  async (protocol) => {
+    const [theirs, ours] = await connectBoth(protocol);
+    for (const { fullName } of rows)
+      expect(await docsOf(ours, fullName, ADDED[fullName]), fullName).toEqual(await docsOf(theirs, fullName));
+  },
+);
+
+const namesOf = async (client: Client, ...filter: string[]): Promise<string[]> =>
+  ((await client.must("COMMAND", "LIST", ...filter)) as string[])
+    .map((name) => name.toLowerCase())
+    .toSorted();
+
+test("slotmesh has all commands of Redis except those for arrays", async () => {
+  const [theirs, ours] = await connectBoth(2);
+  const [theirNames, ourNames] = [new Set(await namesOf(theirs)), new Set(await namesOf(ours))];
+  expect([...theirNames.difference(ourNames)]).toEqual(await namesOf(theirs, "FILTERBY", "ACLCAT", "array"));
+  const isOfModule = (name: string): boolean => commandTable.named(name)!.command.flags.includes("module");
+  const extra = [...ourNames.difference(theirNames)].filter((name) => !isOfModule(name));
+  expect(extra).toEqual([...OF_VALKEY, ...UNJUDGED].filter((name) => !theirNames.has(name)).toSorted());
+  expect(await ours.ask("COMMAND", "COUNT")).toBe([...ourNames].filter((name) => !name.includes("|")).length);
+});
+
+test.each([
+  "filterby aclcat READ",
+  "FILTERBY ACLCAT dangerous",
+  "FILTERBY ACLCAT @read",
+  "FILTERBY MODULE x",
+  "FILTERBY PATTERN GE?*",
+  "FILTERBY PATTERN config|*",
+  "FILTERBY PATTERN [x-z]*",
+])("COMMAND LIST %s selects the same commands", async (filter) => {
+  const judged = new Set(rows.map(({ fullName }) => fullName));
+  const lists = await Promise.all(
+    (await connectBoth(2)).map((client) => namesOf(client, ...filter.split(" "))),
   );
+  const [theirs, ours] = lists.map((names) => names.filter((name) => judged.has(name)));
+  expect(ours).toEqual(theirs!);
 });
 
-test("the command table can represent the metadata of every Redis command", async () => {
-  const table = new CommandTable(await redisFamilies(redis[3]));
-  expect(table.commands.length).toBe(Number(await redis[3].ask("COMMAND", "COUNT")));
-  for (const protocol of [2, 3] as const) {
-    for (const { fullName, subcommands } of table.rows) {
-      if (protocol === 2 && subcommands.length > 0) continue;
-      await expectSame(table, protocol, "COMMAND", "INFO", fullName);
-      await expectSame(table, protocol, "COMMAND", "DOCS", fullName);
-    }
+async function expectSameReplies(clients: readonly Client[], requests: readonly string[][]): Promise<void> {
+  const [theirs, ours] = await Promise.all(clients.map((client) => client.pipeline(requests)));
+  for (const [i, request] of requests.entries()) {
+    const [expected, found] = [theirs![i]!, ours![i]!].map(({ value }) => typed(factsOf(value), elementsOf));
+    expect(found, request.join(" ")).toEqual(expected!);
   }
-});
-
-const lists = [
-  ["COMMAND", "COUNT"],
-  ["COMMAND", "COUNT", "x"],
-  ["COMMAND", "LIST"],
-  ["COMMAND", "LIST", "FILTERBY"],
-  ["COMMAND", "LIST", "FILTERBY", "nosuch", "x"],
-  ["COMMAND", "LIST", "FILTERBY", "ACLCAT", "read", "x"],
-  ["COMMAND", "LIST", "filterby", "aclcat", "READ"],
-  ["COMMAND", "LIST", "FILTERBY", "ACLCAT", "dangerous"],
-  ["COMMAND", "LIST", "FILTERBY", "ACLCAT", "@read"],
-  ["COMMAND", "LIST", "FILTERBY", "MODULE", "x"],
-  ["COMMAND", "LIST", "FILTERBY", "PATTERN", "*"],
-  ["COMMAND", "LIST", "FILTERBY", "PATTERN", "GE?*"],
-  ["COMMAND", "LIST", "FILTERBY", "PATTERN", "config|*"],
-  ["COMMAND", "LIST", "FILTERBY", "PATTERN", "[x-z]*"],
-  ["COMMAND", "LIST", "x"],
-  ["COMMAND", "INFO", "nosuch", "GET", "Config|Get", "config|nosuch", "get|"],
-  ["COMMAND", "DOCS", "nosuch", "GET", "Config|Get", "get"],
-  ["COMMAND", "nosuch"],
-  ["COMMAND", "HELP", "x"],
-] as const;
-
-test("the other COMMAND subcommands reply as Redis does, given the same command table", async () => {
-  const table = new CommandTable(await redisFamilies(redis[3]));
-  for (const protocol of [2, 3] as const) {
-    for (const words of lists) {
-      const { value } = await redis[protocol].reply(...words);
-      const ours = ask(table, protocol, ...words);
-      expect(comparableSorted(ours, words), words.join(" ")).toEqual(comparableSorted(value, words));
-    }
-    const help = ask(table, protocol, "COMMAND", "HELP");
-    const { value } = await redis[protocol].reply("COMMAND", "HELP");
-    expect(help.kind).toBe(value.kind);
-    expect(comparable(help)).toContainEqual(["simple", "GETKEYS <full-command>"]);
-  }
-});
-
-/**
- * Normalizes a reply, and sorts it if it is from COMMAND LIST, which redis-server returns in hash table
- * order.
- */
-function comparableSorted(value: Value, words: readonly string[]): Plain {
-  const tree = comparable(value);
-  if (words[1] !== "LIST" || value.kind !== "array") return tree;
-  return sorted(tree);
 }
 
-const requests = [
+const split = (lines: readonly string[]): string[][] => lines.map((line) => line.split(" "));
+
+test.each([2, 3] as const)(
+  "invalid and unusual requests get the same replies, in RESP%d",
+  async (protocol) => {
+    const lines = [
+    "COUNT x", "LIST FILTERBY", "LIST FILTERBY nosuch x", "LIST FILTERBY ACLCAT read x", "LIST x", "nosuch", "HELP x",
+    "INFO nosuch GET Config|Get config|nosuch get|", "DOCS nosuch GET Config|Get get", "GETKEYS",
+  ]; // prettier-ignore
+    await expectSameReplies(await connectBoth(protocol), split(lines.map((line) => `COMMAND ${line}`)));
+  },
+);
+
+const REQUESTS = split([
   "get", "get a", "GET a b", "ping", "config", "config get x", "config nosuch x", "nosuch a", "client kill x", "set a",
   "set a b", "set a b get", "set a b ex 1 GeT", "mset a b c d", "mset a b c", "del a b c", "rename a b", "copy a b db 1",
   "lcs a b", "lcs a", "eval x 0", "eval x 2 a b c", "eval x 2 a", "eval x -1 a", "zunionstore d 2 a b weights 1 2",
@@ -212,87 +184,48 @@ const requests = [
   "xgroup create a g 0", "restore a 0 x", "touch a b c", "smove a b c", "blpop a b 0", "lmove a b left right",
   "msetnx a 1 b 2", "sintercard 2 a b limit 1", "zrangestore a b 0 1", "fcall f 1 a x", "dbsize", "watch a b",
   "debug object a", "command getkeys get a", "ssubscribe a b", "sort_ro", "getex a persist", "exists a a a",
-  "eval x -4294967294 a b", "eval x 4294967298 a b", "zinter -4294967295 a",
-].map((line) => line.split(" ")); // prettier-ignore
+  "eval x -4294967294 a b", "eval x 4294967298 a b", "zinter -4294967295 a", "pfmerge a", "pfmerge a b c",
+]); // prettier-ignore
 
-async function expectSameKeys(table: CommandTable, request: readonly string[]): Promise<void> {
-  for (const protocol of [2, 3] as const) {
-    for (const form of ["GETKEYS", "GETKEYSANDFLAGS"]) {
-      const words = ["COMMAND", form, ...request];
-      const { value } = await redis[protocol].reply(...words);
-      expect(comparable(ask(table, protocol, ...words)), words.join(" ")).toEqual(comparable(value));
+const forKeys = (requests: readonly string[][]): string[][] =>
+  ["GETKEYS", "GETKEYSANDFLAGS"].flatMap((form) => requests.map((words) => ["COMMAND", form, ...words]));
+
+test.each([2, 3] as const)(
+  "COMMAND GETKEYS finds the same keys in usual requests, in RESP%d",
+  async (protocol) => expectSameReplies(await connectBoth(protocol), forKeys(REQUESTS)),
+);
+
+const WORDS = ["a", "b", "c", "1", "2", "3", "0", "-1", "FIELDS", "IFEQ", "EX", ""];
+
+/** Returns requests whose lengths are around the command's arity. */
+function randomRequests(random: Random, { fullName, command }: Row): string[][] {
+  const name = fullName.split("|");
+  return Array.from({ length: command.keys === undefined ? 2 : 30 }, () => {
+    const length = Math.abs(command.arity) - name.length + random.between(-1, 4);
+    return [...name, ...Array.from({ length }, () => random.pick(WORDS))];
+  });
+}
+
+test("COMMAND GETKEYS finds the same keys in random requests for every command", () =>
+  seeded(async (random) => {
+    const leaves = rows.filter(({ subcommands }) => subcommands.length === 0);
+    await expectSameReplies(
+      await connectBoth(3),
+      forKeys(leaves.flatMap((row) => randomRequests(random, row))),
+    );
+  }));
+
+test.skipIf(!hasPeer("valkey"))("Valkey's commands have its COMMAND INFO and its keys", () =>
+  seeded(async (random) => {
+    const [theirs, ours] = [
+      await (await startPeer(scope, "valkey")).connect(),
+      await pair.servers.ours.connect(),
+    ];
+    for (const name of OF_VALKEY) {
+      expect(await infoOf(ours, name), name).toEqual(await infoOf(theirs, name));
+      const row = commandTable.named(name)!;
+      if (row.command.keys !== undefined)
+        await expectSameReplies([theirs, ours], forKeys(randomRequests(random, row)));
     }
-  }
-}
-
-test("Redis's key specs extract the same keys in slotmesh as in Redis", async () => {
-  const table = new CommandTable(await redisFamilies(redis[3]));
-  for (const request of requests) {
-    const keys = table.named(request[0] ?? "")?.command.keys ?? [];
-    if (keys.some(({ flags }) => flags.includes("variable_flags"))) continue; // needs a command-specific key function
-    await expectSameKeys(table, request);
-  }
-});
-
-test("COMMAND GETKEYS returns the same keys as Redis for every slotmesh command", async () => {
-  for (const request of requests) {
-    if (commandTable.named(request[0] ?? "") !== undefined) await expectSameKeys(commandTable, request);
-  }
-  for (const { fullName, command, subcommands } of redis70Rows) {
-    if (subcommands.length > 0) continue;
-    const shortest = Math.max(Math.abs(command.arity), 2);
-    for (let count = shortest - 1; count < shortest + 4; count++) {
-      const name = fullName.split("|");
-      const rest = Array.from({ length: count - name.length }, (_, i) => (i % 3 === 1 ? "2" : `k${i}`));
-      const request = [...name, ...rest];
-      if (!exceedsRedis70Arity(request)) await expectSameKeys(commandTable, request);
-    }
-  }
-});
-
-const redis70Names = new Set(sameArityRows.map(({ fullName }) => fullName));
-
-/** Returns a command description with only the subcommands that both slotmesh and Redis 7.0 have alike. */
-function withSharedSubcommands(value: Value): Value {
-  const isShared = (name: Value | undefined): boolean =>
-    name?.kind !== "bulk" || !name.bytes.includes("|") || redis70Names.has(name.bytes.toString());
-  if (value.kind === "map") {
-    const pairs = value.pairs.filter(([key]) => isShared(key));
-    return { kind: "map", pairs: pairs.map(([key, item]) => [key, withSharedSubcommands(item)]) };
-  }
-  if (value.kind !== "array" && value.kind !== "set") return value;
-  const items = value.items.filter((item) => !("items" in item) || isShared(item.items[0]));
-  return { kind: value.kind, items: items.map((item) => withSharedSubcommands(item)) };
-}
-
-/** Returns the elements of an array, or the names and values of a map, as RESP2 would list them. */
-function elementsOf(value: Value): readonly Value[] {
-  if (value.kind === "map") return value.pairs.flat();
-  return "items" in value ? value.items : [];
-}
-
-/** Returns true for an argument or a history entry of COMMAND DOCS that is newer than Redis 7.0. */
-function isAddition(entry: Value): boolean {
-  const elements = elementsOf(entry);
-  // An argument has its version after "since". A history entry starts with its version.
-  const version = elements[elements.findIndex((element) => isText(element, "since")) + 1]!;
-  return isNewerThanRedis70(String(plain(version)));
-}
-
-/** Removes the newer arguments and history entries from a command description, at every level. */
-function withoutAdditions(value: Value): Value {
-  if (value.kind !== "map" && value.kind !== "array") return value;
-  const items: Value[] = [];
-  for (const element of elementsOf(value)) {
-    if ("items" in element && ["arguments", "history"].some((name) => isText(items.at(-1), name))) {
-      const kept = element.items.filter((entry) => !isAddition(entry));
-      if (kept.length === 0) items.pop();
-      else items.push({ ...element, items: kept.map(withoutAdditions) });
-    } else items.push(withoutAdditions(element));
-  }
-  if (value.kind === "array") return { kind: "array", items };
-  return {
-    kind: "map",
-    pairs: items.flatMap((name, i) => (i % 2 === 0 ? [[name, items[i + 1]!] as const] : [])),
-  };
-}
+  }),
+);

@@ -7,7 +7,7 @@ import { FORMULA } from "../../support/commands/prose.ts";
 import { hasPeer, peerProgram, PEERS, startPeer } from "../../support/peers.ts";
 import { redisSentinel, startSentinel } from "../../support/replication/sentinels.ts";
 import { plain, type Plain } from "../../support/resp.ts";
-import { type Server, start, startRedis, startSlotmesh } from "../../support/servers.ts";
+import { type Server, start, startSlotmesh } from "../../support/servers.ts";
 
 const MIN_SENTENCE_LENGTH = 40;
 /** Matches a text that consists only of big-O formulas. */
@@ -52,9 +52,9 @@ async function sentencesFrom(server: Server, containers: readonly string[]): Pro
   return texts.filter((text) => text.includes(" ")).flatMap(sentencesOf);
 }
 
-async function sentencesOfAll(servers: readonly Server[], sentinel: Server): Promise<Set<string>> {
+async function sentencesOfAll(server: Server, sentinel: Server): Promise<Set<string>> {
   const sentences = await Promise.all([
-    ...servers.map((server) => sentencesFrom(server, [...CONTAINERS, "debug"])),
+    sentencesFrom(server, [...CONTAINERS, "debug"]),
     sentencesFrom(sentinel, ["sentinel"]),
   ]);
   return new Set(sentences.flat());
@@ -63,23 +63,16 @@ async function sentencesOfAll(servers: readonly Server[], sentinel: Server): Pro
 let ours: ReadonlySet<string>;
 
 beforeAll(async () => {
-  ours = await sentencesOfAll(
-    [await startSlotmesh(scope, FLAGS)],
-    await startSentinel(scope, "slotmesh", []),
-  );
+  ours = await sentencesOfAll(await startSlotmesh(scope, FLAGS), await startSentinel(scope, "slotmesh", []));
 });
 
-async function expectNoSharedSentence(server: Server, program?: string): Promise<void> {
+async function expectNoSharedSentence(server: Server, program: string): Promise<void> {
   const command = [redisSentinel(scope, program)];
   const sentinel = await start(scope, "sentinel", command, { bind: "127.0.0.1" }, { config: [] });
-  const theirs = await sentencesOfAll([server], sentinel);
+  const theirs = await sentencesOfAll(server, sentinel);
   expect(Math.min(ours.size, theirs.size)).toBeGreaterThan(300);
   expect([...ours].filter((sentence) => theirs.has(sentence))).toEqual([]);
 }
-
-test("no long sentence equals one of Redis 7.0", async () => {
-  await expectNoSharedSentence(await startRedis(scope, FLAGS));
-});
 
 for (const peer of PEERS) {
   test.skipIf(!hasPeer(peer))(`no long sentence equals one of the current ${peer}-server`, async () => {

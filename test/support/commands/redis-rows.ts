@@ -1,6 +1,5 @@
 // Converts redis-server's COMMAND and COMMAND DOCS replies to entries (rows) of slotmesh's command table. A
-// row describes its arguments in the compact text notation that syntax.ts parses. Tests use the conversion to
-// show that rows can express all of Redis's command metadata. print-rows.ts prints the rows.
+// row describes its arguments in the compact text notation that syntax.ts parses.
 import { type Flag, printedFlags } from "../../../src/commands/flags.ts";
 import { type Family, family } from "../../../src/commands/family.ts";
 import {
@@ -128,6 +127,7 @@ function number(fields: ReadonlyMap<string, Value>, field: string): number {
 
 interface Argument {
   readonly name: string;
+  readonly displayText: string | undefined;
   readonly type: string;
   readonly keySpec: number | undefined;
   readonly token: string | undefined;
@@ -144,6 +144,7 @@ function argumentOf(value: Value): Argument {
   const deprecated = text("deprecated_since");
   return {
     name: text("name") ?? "",
+    displayText: text("display_text"),
     type: text("type") ?? "",
     keySpec: fields.has("key_spec_index") ? Number(plain(fields.get("key_spec_index")!)) : undefined,
     token: text("token"),
@@ -169,7 +170,7 @@ function notationOf(values: readonly Value[], keySpecs: number): string {
     return isExpected ? "" : `@${keySpec}`;
   };
   const body = (argument: Argument, next: Argument | undefined): string => {
-    const { name, type, token, flags, parts } = argument;
+    const { name, displayText = name, type, token, flags, parts } = argument;
     const repeatsWord = flags.includes("multiple_token");
     const dots = flags.includes("multiple") && !repeatsWord ? "..." : "";
     if (type === "pure-token") {
@@ -183,7 +184,8 @@ function notationOf(values: readonly Value[], keySpecs: number): string {
     if (type === "block") return `${word}${name}(${sequence(parts)})${dots}`;
     if (type === "oneof") return `${word}${name}(${parts.map((part) => write(part)).join(" | ")})${dots}`;
     const typeSuffix = type === (typeOfName[name] ?? "string") ? "" : `:${type}`;
-    return `${word}${name}${typeSuffix}${keyMark(argument)}${dots}`;
+    const shown = displayText === name ? "" : `~${displayText}`;
+    return `${word}${name}${shown}${typeSuffix}${keyMark(argument)}${dots}`;
   };
   const write = (argument: Argument, next?: Argument): string => {
     const written = body(argument, next) + argument.marks;

@@ -108,7 +108,8 @@ export class Translator {
     const adds = row.fullName === "xadd" ? splitIdempotentAdd(args, this.producers) : undefined;
     if (adds !== undefined)
       return adds.flatMap((request) => this.#keyed(row, args, request, database, "idempotent"));
-    const isSplittable = policyOf(row.command, "request") === "multi_shard";
+    // A propagated MSETNX has succeeded, so its keys no longer depend on each other.
+    const isSplittable = policyOf(row.command, "request") === "multi_shard" || row.fullName === "msetnx";
     return isSplittable ? this.#split(args, database) : this.#keyed(row, args, encoded, database);
   }
 

@@ -6,16 +6,6 @@ import type { NodeFunctions } from "../../execution/scripting/functions.ts";
 import { ratio } from "../info.ts";
 import type { Parts } from "../parts.ts";
 
-/** Memory that slotmesh never uses: jemalloc's, values that replies refer to, and second buffers or tables. */
-const ABSENT_MEMORY = [
-  "allocator_muzzy",
-  "mem_clients_normal_shared",
-  "mem_clients_normal_unshared",
-  "mem_cluster_slot_migration_input_buffer",
-  "mem_cluster_slot_migration_input_buffer_peak",
-  "mem_overhead_db_hashtable_rehashing",
-];
-
 const percent = (part: number, whole: number): string =>
   `${(whole === 0 ? 0 : (part / whole) * 100).toFixed(2)}%`;
 
@@ -40,6 +30,7 @@ export function memoryFields(memory: MemoryStats, parts: MemoryParts): readonly 
     ["used_memory_rss_human", humanBytes(resident)],
     ["used_memory_peak", peak],
     ["used_memory_peak_human", humanBytes(peak)],
+    ["used_memory_peak_time", Math.floor(stats.peakMemoryAtMs / 1000)],
     ["used_memory_peak_perc", percent(used, peak)],
     ["used_memory_overhead", memory.overhead],
     ["used_memory_startup", startup],
@@ -48,6 +39,7 @@ export function memoryFields(memory: MemoryStats, parts: MemoryParts): readonly 
     ["allocator_allocated", memory.engineUsed],
     ["allocator_active", memory.engineActive],
     ["allocator_resident", memory.engineResident],
+    ["allocator_muzzy", 0],
     ["total_system_memory", memory.systemMemory],
     ["total_system_memory_human", humanBytes(memory.systemMemory)],
     ["used_memory_lua", scripts.memoryBytes],
@@ -78,11 +70,18 @@ export function memoryFields(memory: MemoryStats, parts: MemoryParts): readonly 
     ["mem_not_counted_for_evict", used - memory.engineUsed],
     ["mem_replication_backlog", memory.backlog],
     ["mem_total_replication_buffers", memory.backlog + memory.replicaBuffers],
+    ["mem_replica_full_sync_buffer", memory.fullSyncBuffer],
     ["mem_clients_slaves", memory.replicaBuffers],
     ["mem_clients_normal", memory.clientBuffers],
+    ["mem_clients_normal_shared", 0],
+    ["mem_clients_normal_unshared", 0],
+    ["mem_cluster_slot_migration_output_buffer", running.reduce((sum, job) => sum + job.backlogBytes, 0)],
+    ["mem_cluster_slot_migration_input_buffer", 0],
+    ["mem_cluster_slot_migration_input_buffer_peak", 0],
     ["mem_cluster_links", memory.clusterLinks],
     ["mem_aof_buffer", memory.aofBuffer],
     ["mem_allocator", "slotmesh-wasm"],
+    ["mem_overhead_db_hashtable_rehashing", 0],
     ["active_defrag_running", Math.ceil(memory.defragPercent)],
     ["lazyfree_pending_objects", memory.pendingFreeObjects],
     ["lazyfreed_objects", memory.releasedObjects],
@@ -91,9 +90,5 @@ export function memoryFields(memory: MemoryStats, parts: MemoryParts): readonly 
     ["memory_headroom", memory.headroom],
     ["js_heap_used", memory.jsHeap.liveBytes],
     ["js_heap_total", memory.jsHeap.totalBytes],
-    ["used_memory_peak_time", Math.floor(stats.peakMemoryAtMs / 1000)],
-    ["mem_replica_full_sync_buffer", memory.fullSyncBuffer],
-    ["mem_cluster_slot_migration_output_buffer", running.reduce((sum, job) => sum + job.backlogBytes, 0)],
-    ...ABSENT_MEMORY.map((name): Field => [name, 0]),
   ];
 }

@@ -28,7 +28,11 @@ export function peerSections(parts: PeerParts): Sections<"Clients" | "Replicatio
   const { cluster, config, replication, sentinel } = parts;
   return {
     Clients: () => clientFields(parts),
-    Replication: (reader) => [...replication.fields(reader), ...masterLinkFields(replication)],
+    Replication: (reader) => {
+      const fields = replication.fields(reader);
+      const at = fields.findIndex(([name]) => name === "slave_priority");
+      return at < 0 ? fields : fields.toSpliced(at, 0, ...masterLinkFields(replication));
+    },
     Cluster: () =>
       cluster === undefined
         ? [["cluster_enabled", 0]]
@@ -58,9 +62,9 @@ function clientFields(parts: PeerParts): readonly Field[] {
     ["client_recent_max_output_buffer", largestOutputBytes],
     ["blocked_clients", clients.waitingIds.size],
     ["tracking_clients", tracking.clientCount],
-    ["clients_in_timeout_table", blockedClients.withTimeoutCount],
     ["pubsub_clients", pubsub.clientCount],
     ["watching_clients", transactions.watches.clientCount],
+    ["clients_in_timeout_table", blockedClients.withTimeoutCount],
     ["active_clients", active],
     ["total_watched_keys", transactions.watchedKeyCount],
     ["total_blocking_keys", all],
@@ -69,15 +73,14 @@ function clientFields(parts: PeerParts): readonly Field[] {
 }
 
 function masterLinkFields({ replica: { machine, link } }: Parts<"replica">): readonly Field[] {
-  if (machine.master === undefined) return [];
   const fields: Field[] = [
     ["replica_full_sync_buffer_size", machine.bufferedBytes],
     ["replica_full_sync_buffer_peak", link.peakBufferedBytes],
     ["master_current_sync_attempts", link.currentAttempts],
     ["master_total_sync_attempts", link.totalAttempts],
-    ["total_disconnect_time_sec", Math.floor(link.downtimeMs(steadyMs()) / 1000)],
   ];
   if (link.upSinceMs !== undefined)
     fields.push(["master_link_up_since_seconds", Math.floor((steadyMs() - link.upSinceMs) / 1000)]);
+  fields.push(["total_disconnect_time_sec", Math.floor(link.downtimeMs(steadyMs()) / 1000)]);
   return fields;
 }

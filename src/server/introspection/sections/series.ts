@@ -7,6 +7,7 @@ import type { Parts } from "../parts.ts";
 export type SeriesParts = Parts<"config" | "table" | "stats" | "keys">;
 
 interface CommandCounters {
+  readonly id: number;
   readonly name: string;
   readonly calls: number;
   readonly us: number;
@@ -22,13 +23,20 @@ interface CommandLatency {
 type DatabaseSize = Readonly<Record<"database" | "keys" | "expires" | "averageTtlMs", number>>;
 
 export function seriesSections(
-  parts: SeriesParts,
+  parts: SeriesParts & Parts<"commandLogs">,
 ): Sections<"Commandstats" | "Errorstats" | "Latencystats" | "Keyspace"> {
   return {
     Commandstats: () =>
-      commandCounters(parts).map(({ name, calls, us, rejected, failed }) => [
+      commandCounters(parts).map(({ id, name, calls, us, rejected, failed }) => [
         `cmdstat_${name}`,
-        { calls, usec: us, usec_per_call: ratio(us, calls), rejected_calls: rejected, failed_calls: failed },
+        {
+          calls,
+          usec: us,
+          usec_per_call: ratio(us, calls),
+          rejected_calls: rejected,
+          failed_calls: failed,
+          ...slowLogAttributes(parts, id),
+        },
       ]),
     Errorstats: () =>
       Array.from(parts.stats.errors, ([code, count]) => [`errorstat_${code}`, { count }] as const).toSorted(
@@ -53,10 +61,24 @@ export function seriesSections(
   };
 }
 
+function slowLogAttributes(
+  { commandLogs }: Parts<"commandLogs">,
+  id: number,
+): Record<string, string | number> {
+  const slow = commandLogs.slow.totalsByCommand.get(id);
+  if (slow === undefined) return {};
+  return {
+    slowlog_count: slow.count,
+    slowlog_time_ms_sum: ratio(slow.sum, 1000),
+    slowlog_time_ms_max: ratio(slow.max, 1000),
+  };
+}
+
 /** Returns the commands that were called or rejected since the last reset. */
 export function commandCounters({ stats, table }: SeriesParts): readonly CommandCounters[] {
   return table.rows
     .map(({ id, fullName }) => ({
+      id,
       name: fullName,
       calls: stats.calls[id] ?? 0,
       us: Math.floor(stats.us[id] ?? 0),

@@ -431,7 +431,7 @@ test("without a log, rewritten requests share an engine call until one needs the
   expect(runs).toBe(2);
   expect(node.layers.writes.changes.sinceSave).toBe(15);
   expect(peer.must("INFO", "keyspace")).toContain("keys=15,expires=15");
-  expect(peer.must("INFO", "commandstats")).toMatch(/cmdstat_set:calls=16,.*failed_calls=1\r/);
+  expect(peer.must("INFO", "commandstats")).toMatch(/cmdstat_set:calls=16,.*failed_calls=1\b/);
 });
 
 test("the deletion of an expired key is logged between the requests around it", () => {

@@ -9,7 +9,7 @@ import { startSlotmesh } from "../../support/servers.ts";
 
 const scope = fileScope();
 
-test.skipIf(!hasPeer("redis"))("the stock redis.conf of Redis 8.8 is accepted", () => {
+test("the stock redis.conf of Redis 8.8 is accepted", () => {
   const text = readFileSync(join(peerProgram("redis", "server"), "../../etc/redis.conf"), "latin1");
   expect(fromFile(text).number("port")).toBe(6379);
 });

@@ -15,8 +15,8 @@ const HELLO_REPLY = /%7.*?modules(\\r\\n\*0|.*args\\r\\n\*0)/g;
 /** The ID and time of a command log entry, and a client's address. */
 const LOG_VARIABLES = /:\d+\\r\\n:\d{10}|\$\d+\\r\\n127[.\d]+:\d+/g;
 
-describe.skipIf(!hasPeer("redis"))("Redis 8.8", () => {
-  const pair = useServerPair("alone", "redis");
+describe("Redis 8.8", () => {
+  const pair = useServerPair("alone");
 
   test.each([
     [
