@@ -4,6 +4,8 @@ import { beforeAll, expect, test } from "bun:test";
 import { fileScope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
 import { eventually } from "../../support/eventually.ts";
+import { peerProgram } from "../../support/peers.ts";
+import { freePort } from "../../support/ports.ts";
 import { run } from "../../support/process.ts";
 import { MAIN, type Server, startSlotmesh, startRedis } from "../../support/servers.ts";
 import { listenToStream, type StreamListener } from "../../support/replication/stream-listener.ts";
@@ -47,9 +49,9 @@ test.each([
   "fetch a",
   "FeTcH a",
   "fetch",
+  "UNLINK a", // before DEL, because Redis accepts the original name of a client's previous command
   "DEL a b",
   "DEL",
-  "UNLINK a",
   "client id",
   "klient",
   "klient foo",
@@ -132,7 +134,7 @@ test.each([
   ['"rename-command GET"', "Bad directive or wrong number of arguments"],
 ])("%s is rejected at startup", async (line, reason) => {
   const words = line.slice(1, -1).split(" ");
-  const args = [`--${words.join(" ")}`];
+  const args = [`--${words.join(" ")}`, "--port", String(await freePort()), "--bind", "127.0.0.1"];
   const last = (output: string): string =>
     output
       .trimEnd()
@@ -140,9 +142,11 @@ test.each([
       .at(-1)!
       .replace(/: did you mean .*/, "");
   const [theirs, ours] = await Promise.all([
-    run(["redis-server", ...args]),
+    run([peerProgram("redis", "server"), ...args]),
     run([process.execPath, MAIN, "server", ...args]),
   ]);
-  expect([ours.code, last(ours.output)]).toEqual([theirs.code, last(theirs.output)]);
+  expect(ours.code).toBe(theirs.code);
+  // Redis takes a line that it cannot parse for a module's directive.
+  expect(last(theirs.output)).toContain(reason.startsWith("Bad directive") ? "Module Configuration" : reason);
   expect(last(ours.output)).toBe(reason);
 });
