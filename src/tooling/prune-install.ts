@@ -9,7 +9,7 @@ import manifest from "../../package.json" with { type: "json" };
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 /** The file in which Bun records the commit of a git dependency. */
 const BUN_TAG = ".bun-tag";
-const KEPT = new Set([...manifest.files, "package.json", "README.md", "LICENSE", BUN_TAG]);
+const KEPT = new Set([...manifest.files, "package.json", BUN_TAG]);
 
 const isGitDependency =
   ROOT.split(sep).includes("node_modules") && existsSync(`${ROOT}${BUN_TAG}`) && !existsSync(`${ROOT}.git`);

@@ -4,6 +4,7 @@ import { expect, test } from "bun:test";
 import { execFileSync } from "node:child_process";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
+import manifest from "../../package.json" with { type: "json" };
 import { apiReference } from "../../src/tooling/api-reference.ts";
 import { libraryDeclarations } from "../../src/tooling/declarations.ts";
 import { commandReference } from "../../src/tooling/command-reference.ts";
@@ -83,17 +84,33 @@ function anchorsOf(page: string): string[] {
   );
 }
 
+const links = pages.flatMap((page) =>
+  [...proseOf(page).matchAll(/\]\((?!\w+:)([^)\s]+)\)/g)].map(([, target]) => {
+    const [path = "", anchor] = target!.split("#");
+    return { page, file: path === "" ? page : join(dirname(page), path), anchor };
+  }),
+);
+
 test("every relative link and anchor in the Markdown files resolves", () => {
-  const links = pages.flatMap((page) =>
-    [...proseOf(page).matchAll(/\]\((?!\w+:)([^)\s]+)\)/g)].map(([, target]) => ({ page, target: target! })),
-  );
   expect(links.length).toBeGreaterThan(50);
-  const broken = links.filter(({ page, target }) => {
-    const [path = "", anchor] = target.split("#");
-    const file = path === "" ? page : join(dirname(page), path);
-    return !existsSync(`${ROOT}${file}`) || (anchor !== undefined && !anchorsOf(file).includes(anchor));
-  });
+  const broken = links.filter(
+    ({ file, anchor }) =>
+      !existsSync(`${ROOT}${file}`) || (anchor !== undefined && !anchorsOf(file).includes(anchor)),
+  );
   expect(broken).toEqual([]);
+});
+
+test("the package has every page, and every file that a page links to", () => {
+  const isShipped = (file: string): boolean => manifest.files.includes(file.split("/")[0]!);
+  expect(pages.filter((page) => !isShipped(page))).toEqual([]);
+  expect(links.filter(({ file }) => !isShipped(file))).toEqual([]);
+});
+
+test("every source file that a page names exists", () => {
+  const sources = ["src", "assembly", "bench", "test"].flatMap(sourcesBelow);
+  const paths = pages.flatMap((page) => proseOf(page).match(/(?<=`)[a-z-]+\/[a-z\d/.-]+\.ts(?=`)/g) ?? []);
+  expect(paths.length).toBeGreaterThan(50);
+  expect(paths.filter((path) => !sources.some((file) => `/${file}`.endsWith(`/${path}`)))).toEqual([]);
 });
 
 test("every docs/ path that the code names exists", () => {

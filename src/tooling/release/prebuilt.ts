@@ -15,8 +15,7 @@ export const PREBUILT_TAG = `prebuilt-${manifest.version}`;
  * @param repository the repository's URL. npm accepts a provenance statement only if the manifest names it.
  */
 export function writePackage(folder: string, repository: string | undefined): void {
-  for (const name of [...manifest.files, "README.md", "LICENSE"])
-    cpSync(`${ROOT}${name}`, `${folder}/${name}`, { recursive: true });
+  for (const name of manifest.files) cpSync(`${ROOT}${name}`, `${folder}/${name}`, { recursive: true });
   const shipped = {
     ...manifest,
     scripts: undefined,

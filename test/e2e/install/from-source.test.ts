@@ -40,7 +40,7 @@ longTest(
     await succeeds([process.execPath, "add", "--trust", `git+file://${REPOSITORY}`], project);
     const installed = `${project}/node_modules/slotmesh`;
     const files = readdirSync(installed).filter((file) => !file.startsWith("."));
-    expect(files.toSorted()).toEqual(["LICENSE", "dist", "package.json"]);
+    expect(files.toSorted()).toEqual(["LICENSE", "dist", "docs", "package.json"]);
     linkIoredis(project);
     await runsReadmeExamples(project, (file) => succeeds([process.execPath, file], project));
     await servesCluster(scope, [process.execPath, "node_modules/.bin/slotmesh"], project);

@@ -78,9 +78,9 @@ test.each(variants(SOURCES, 1))(
     const installed = JSON.parse(readFileSync(`${project}/node_modules/slotmesh/package.json`, "utf8"));
     expect(installed).not.toHaveProperty("scripts");
     expect(installed.repository.url).toBe(`git+${REPOSITORY}`);
-    const files = readdirSync(`${project}/node_modules/slotmesh`, { recursive: true, encoding: "utf8" });
+    const files = new Bun.Glob("**").scanSync({ cwd: `${project}/node_modules/slotmesh`, dot: true });
     const packed = (await succeeds(["tar", "-tzf", `${NAME}.tgz`], OUT)).match(/(?<=^package\/).+/gm)!;
-    expect(new Set(files)).toEqual(new Set(["dist", ...packed]));
+    expect(new Set(files)).toEqual(new Set(packed));
     linkIoredis(project);
     await runsReadmeExamples(project, (file) => succeeds([...NODE_ONLY, "node", file], project));
     const printed = await succeeds([...NODE_ONLY, "node_modules/.bin/slotmesh", "--version"], project);

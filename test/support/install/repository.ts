@@ -12,6 +12,7 @@ export const SOURCES = [
   "LICENSE",
   "asconfig.json",
   "assembly",
+  "docs",
   "src",
   "tsconfig.json",
   ...["engine.wasm", "engine.hash", "lua.wasm", "lua.hash"].map((file) => `build/${file}`),
