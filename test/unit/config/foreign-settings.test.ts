@@ -46,7 +46,7 @@ test.each([
 test("CONFIG GET shows the value that is in effect", () => {
   const config = fromFile("databases 17\ncluster-databases 2\nnotify-keyspace-events Exo");
   const values = config.get(["databases", "cluster-databases", "notify-keyspace-events"]).values();
-  expect([...values]).toEqual(["16", "1", "xE"]);
+  expect([...values]).toEqual(["16", "1", "xoE"]);
   expect(fromFile("databases 16\ncluster-enabled no").ignoredDirectiveWarnings()).toEqual([]);
 });
 
