@@ -1,4 +1,4 @@
-# Publishes a release when a version tag is pushed. docs/contributors/releasing.md lists the owner's steps.
+# Publishes a release when a version tag is pushed. docs/contributors/releasing.md lists what it needs.
 name: Release
 
 on:

@@ -238,6 +238,12 @@ export class Checker {
     );
   }
 
+  /**
+   * A start may report a divergence if another server has written since the directory's first fence, and the directory
+   * has a write, another record or a snapshot after a gap that the bucket had not confirmed. Without another writer,
+   * it may do so only if a full disk has kept the server from recording that confirmation, or if the server has
+   * saved an RDB file while it had no AOF. Nothing relates that file to the log.
+   */
   #onDiverged(run: Run): void {
     const { server } = run;
     const { entries, text } = this.history;
