@@ -137,7 +137,7 @@ async function failover(dir) {
   await load.verify(returned.url, true);
 }
 
-/** The set-up line answers at REDIS_URL, and the listener at that address gets no connection. */
+/** `slotmesh/intercept` answers at REDIS_URL, and the listener at that address gets no connection. */
 async function intercept() {
   let connections = 0;
   const listener = await listen((socket) => {

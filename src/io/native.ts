@@ -137,7 +137,7 @@ function open<S extends Signatures>(library: string, signatures: S): Library<S> 
   const bind = (name: string, parameters: readonly Parameter[], result: string): Functions[string] => {
     if (!hasSetUpLine())
       return deno.dlopen(library, { [name]: { parameters, result } }).symbols[name] as Functions[string];
-    // The set-up line loads this module during a test, and `deno test` reports a library that stays open as a leak.
+    // `slotmesh/intercept` loads this module during a test, and `deno test` reports an open library as a leak.
     // A function pointer needs no open library. Other programs avoid it, because each call then takes 5 µs.
     const opened = deno.dlopen(library, { [name]: { type: "pointer" } });
     const pointer = new deno.UnsafeFnPointer(opened.symbols[name]!, { parameters, result });

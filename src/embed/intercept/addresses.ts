@@ -1,4 +1,4 @@
-// The addresses and logins that `REDIS_URL`, `SLOTMESH_INTERCEPT` and `server.configure` add to the set-up line.
+// The addresses and logins that `REDIS_URL`, `SLOTMESH_INTERCEPT` and `server.configure` add to `slotmesh/intercept`.
 import { table } from "../../io/intercept/routes.ts";
 import type { UrlLogin } from "../../io/transport/transport.ts";
 import { parseRedisUrl, type RedisUrl, URL_FORM } from "../validation/redis-url.ts";

@@ -1,4 +1,4 @@
-// Explains a refused login to a user whose client has credentials that the set-up line does not know.
+// Explains a refused login to a user whose client has credentials that `slotmesh/intercept` does not know.
 import { warnOnce } from "../../io/intercept/unhandled.ts";
 import type { Dialer } from "../../io/transport/memory-host.ts";
 

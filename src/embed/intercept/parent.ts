@@ -26,7 +26,7 @@ const ACK = "+OK\r\n";
 const ACK_TIMEOUT_MS = 10_000;
 const BLOCKED_PARENT =
   "the parent that shares its slotmesh server does not reply. If the parent waits in execSync or spawnSync, " +
-  "start this process asynchronously, or replace the set-up line with 'slotmesh run'.";
+  "start this process asynchronously, or replace 'slotmesh/intercept' with 'slotmesh run'.";
 
 /** Rejects with ECONNREFUSED if the parent has exited, does not reply, or has no running server. */
 export function dialParent<T>(

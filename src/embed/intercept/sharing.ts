@@ -1,4 +1,4 @@
-// Implements the `share` setting. Child processes and worker threads preload the set-up line, and find the gateway
+// Implements the `share` setting. Child processes and worker threads preload `slotmesh/intercept`, and find the gateway
 // to this thread's server in their environment.
 import { Gateway } from "../../io/intercept/gateway.ts";
 import {

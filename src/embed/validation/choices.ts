@@ -1,4 +1,4 @@
-// Validates the options that the set-up line shares with the `intercept` option.
+// Validates the options that `slotmesh/intercept` shares with the `intercept` option.
 import { parseRedisUrl, URL_FORM } from "./redis-url.ts";
 import { ArgumentError, describe, invalid } from "./values.ts";
 

@@ -55,7 +55,7 @@ export function createTest(options: TestOptions = {}): TestAPI<Fixtures> {
 
 export const test: TestAPI<Fixtures> = createTest();
 
-/** The set-up line's server shares the clock, and its own `reset` applies its `clock` setting again. */
+/** The server of `slotmesh/intercept` shares the clock, and its own `reset` applies its `clock` setting again. */
 async function resetClock(fixture: Handle): Promise<void> {
   await fixture.clock.reset();
   const line = Reflect.get(globalThis, SET_UP_LINE) as Pick<Handle, "clock"> | undefined;

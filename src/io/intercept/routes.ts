@@ -38,7 +38,7 @@ export const table = threadState("routes", () => ({
   /** The host names that lookup.ts has answered for, by the IP address of the answer. */
   names: new Map<string, string>(),
   /**
-   * Each `host` and `host port` that has been added to the set-up line.
+   * Each `host` and `host port` that has been added to `slotmesh/intercept`.
    * A client may reconnect after its test file has finished. The entries are strings, so they keep no file in memory.
    */
   urlAddresses: new Set<string>(),

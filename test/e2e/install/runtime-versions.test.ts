@@ -36,7 +36,7 @@ function start({ runtime, provide }: PinnedRuntime, program: string, ...flags: s
 }
 
 describe.each(PINNED_RUNTIMES)("under $runtime $version", (pinned) => {
-  // intercept/witness.test.ts runs the set-up line under each version.
+  // intercept/witness.test.ts runs `slotmesh/intercept` under each version.
   test.skipIf(pinned.isMissing).each(variants(EXAMPLES, 0, 2))("the example with %s runs", async (name) => {
     const { child } = start(pinned, exampleOf(name));
     expect(await child.exited).toEqual({ code: 0, output: "hello\n" });

@@ -1,4 +1,4 @@
-// Runs unchanged clients under each test runner, first with only the set-up line, in processes that may use no
+// Runs unchanged clients under each test runner, first with only `slotmesh/intercept`, in processes that may use no
 // socket, and then with a set-up file, beside a real redis-server. Of the runners for Node, only Vitest runs outside a
 // soak.
 import { beforeAll, describe, expect, test } from "bun:test";
@@ -229,7 +229,7 @@ const setUpFiles = (flag: string, extension = "mjs") =>
 const INSTALLED = { name: "the installed Node", node: "node" };
 const OLDEST = hasOldestNode ? { name: "the oldest Node", node: OLDEST_NODE } : INSTALLED;
 
-/** A soak runs each case under both Nodes. Otherwise the set-up line runs under one, and the set-up files under the other. */
+/** A soak runs each case under both Nodes. Otherwise the bare preload runs under one, and the set-up files under the other. */
 const nodesFor = (preferred: typeof INSTALLED) => repetitions([preferred], [...new Set([INSTALLED, OLDEST])]);
 
 type RunnerCase = [name: string, args: string[], summary: string];

@@ -1,4 +1,4 @@
-// Runs the set-up line without a usable disk, and under the leak checks of `deno test`.
+// Runs `slotmesh/intercept` without a usable disk, and under the leak checks of `deno test`.
 import { expect, test } from "bun:test";
 import { readdirSync } from "node:fs";
 import { IMPLICIT_HOST } from "../../../src/embed/validation/redis-url.ts";

@@ -36,7 +36,7 @@ describe.each(variants(RUNTIMES, 2))("under %s", (runtime) => {
   test("only the given addresses are intercepted", () => expectToFinish(runtime, "addresses.mjs"));
 });
 
-describe("the set-up line", () => {
+describe("slotmesh/intercept", () => {
   const PRELOADS = ["-r", "./test/support/intercept/no-sockets.cjs", "-r", "slotmesh/intercept"];
   const evaluate = (program: string, env = {}) =>
     run(["node", ...PRELOADS, "-e", program], { cwd: ROOT, env: { REDIS_URL: "", ...env } });

@@ -67,7 +67,7 @@ const lookup = (name, _options, done) => setImmediate(() => done(new Error(`look
 assert.equal(await ask(connect({ host: ip, port: otherPort, lookup })), "looked up cache.invalid");
 await named.stop();
 
-// The set-up line reads REDIS_URL late, and yields to a handle.
+// `slotmesh/intercept` reads REDIS_URL late, and yields to a handle.
 const implicit = (await import("../../../dist/intercept.js")).server;
 process.env.REDIS_URL = intercept;
 assert.equal(await reach(port), OK);

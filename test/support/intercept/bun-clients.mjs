@@ -1,4 +1,4 @@
-// Checks Bun's own clients. REDIS_URL names a real server. The argument selects the set-up line or the option.
+// Checks Bun's own clients. REDIS_URL names a real server. The argument selects `slotmesh/intercept` or the option.
 import { connect, redis, RedisClient } from "bun";
 import assert from "node:assert/strict";
 import { startServer } from "slotmesh";

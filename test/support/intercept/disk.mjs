@@ -1,4 +1,4 @@
-// Uses the set-up line's server on the kind of disk that the first argument names.
+// Uses the server of `slotmesh/intercept` on the kind of disk that the first argument names.
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import { dirname } from "node:path";
