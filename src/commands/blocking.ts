@@ -77,6 +77,7 @@ export function serveOrBlock(
   const key = firstExisting(ctx, keys, condition.type);
   if (key !== undefined) return condition.take(ctx, key, reply);
   if (ctx.client.cannotBlock) return reply.nullArray();
+  if (keys.length === 1) return ctx.server.blocking.wait(ctx.client, keys, condition, timeoutMs);
   // An earlier key than the one that became ready may have data too.
   const take: WaitCondition["take"] = (context, ready, laterReply) =>
     condition.take(context, firstExisting(context, keys, condition.type) ?? ready, laterReply);

@@ -125,7 +125,6 @@ describe("misbehaving clients", () => {
       "*2\r\n$3\r\nGET\r\n$16385\r\n",
       `*2\r\n$4\r\nAUTH\r\n$16384\r\n${"x".repeat(16_384)}\r\nQUIT\r\n`,
       "x".repeat(70_000),
-      `*1\r\n$${"1".repeat(70_000)}`,
     ];
     for (const attempt of attempts) {
       const received = await Promise.all(
@@ -139,6 +138,11 @@ describe("misbehaving clients", () => {
       expect(received[0]).not.toBe("");
       expect(received[0]).toBe(received[1]!);
     }
+    // Redis waits for the end of this length.
+    const peer = await Client.open(server.port);
+    scope.defer(() => peer.close());
+    peer.write(`*1\r\n$${"1".repeat(70_000)}`);
+    expect((await peer.untilClosed()).toString()).toBe("-ERR Protocol error: too big bulk count string\r\n");
   });
 
   test("CONFIG SET applies request size limits to existing connections, as in Redis", async () => {

@@ -58,7 +58,8 @@ test.skipIf(!isInstalled)(
       await scrapeMetrics(await startRedis(scope)),
       await scrapeMetrics(await startSlotmesh(scope, { "cluster-enabled": "no" })),
     ];
-    expect(names(ours)).toEqual(names(theirs));
+    // slotmesh has no Keysizes section.
+    expect(names(ours)).toEqual(names(theirs).filter((name) => !name.includes("_distrib_")));
     expect(ours.get("redis_up")).toBe("1");
     expect(ours.get('redis_exporter_last_scrape_error{err=""}')).toBe("0");
     // Compare the values that come from XINFO and from the commands that count a key's elements.

@@ -104,6 +104,7 @@ test("QUICKLIST-PACKED-THRESHOLD puts each large pushed element in its own node"
       .replace(/^\$\d+\r\n/, "")
       .charCodeAt(1);
   const fill = (key: string): string => peer.ask("RPUSH", key, "a", "b", "x".repeat(20), "c", "d");
+  peer.must("CONFIG", "SET", "list-max-listpack-size", 4); // a shorter list is one listpack
   fill("usual");
   expect(peer.ask("DEBUG", "QUICKLIST-PACKED-THRESHOLD", "10b")).toBe(OK);
   fill("apart");
@@ -112,7 +113,7 @@ test("QUICKLIST-PACKED-THRESHOLD puts each large pushed element in its own node"
   );
   expect(peer.ask("DEBUG", "QUICKLIST-PACKED-THRESHOLD", "0")).toBe(OK);
   fill("again");
-  expect(["usual", "apart", "again"].map(nodesOf)).toEqual([1, 3, 1]);
+  expect(["usual", "apart", "again"].map(nodesOf)).toEqual([2, 3, 2]);
   expect(peer.ask("LRANGE", "apart", "0", "-1")).toBe(peer.ask("LRANGE", "usual", "0", "-1"));
 });
 
@@ -128,8 +129,9 @@ test("LISTPACK and QUICKLIST print the internal structure of a value", () => {
       ' at 18, 4 bytes: "\\"\\x01"',
     ].join("\n"),
   );
-  peer.must("RPUSH", "list", "a", "b", "c");
-  expect(peer.ask("DEBUG", "QUICKLIST", "list")).toContain("nodes: 1\n node 0: 3 elements, 16 bytes\n");
+  peer.must("CONFIG", "SET", "list-max-listpack-size", 3);
+  peer.must("RPUSH", "list", "a", "b", "c", "d");
+  expect(peer.ask("DEBUG", "QUICKLIST", "list")).toContain("nodes: 2\n node 0: 3 elements, 16 bytes\n");
   expect(peer.ask("DEBUG", "LISTPACK", "list")).toBe("-ERR Not a listpack encoded object.\r\n");
   expect(peer.ask("DEBUG", "QUICKLIST", "hash")).toBe("-ERR Not a quicklist encoded object.\r\n");
   expect(peer.ask("DEBUG", "LISTPACK", "nosuch")).toBe("-ERR no such key\r\n");

@@ -7,7 +7,7 @@ const scope = fileScope();
 
 test("CLIENT SETINFO values appear in CLIENT LIST and survive RESET", () => {
   const peer = new Peer(bareNode(scope));
-  expect(peer.ask("CLIENT", "INFO")).not.toContain("lib-");
+  expect(peer.ask("CLIENT", "INFO")).toContain(" lib-name= lib-ver= ");
   expect(peer.ask("CLIENT", "SETINFO", "lib-name", "redis-py")).toBe("+OK\r\n");
   expect(peer.ask("CLIENT", "SETINFO", "LIB-VER", "5.0.1")).toBe("+OK\r\n");
   peer.must("RESET");
