@@ -1,8 +1,8 @@
 // Client-side caching (CLIENT TRACKING): sends invalidations for the keys that the key feed reports. The
 // dispatcher calls this module only while `isActive`.
 //
-// A request's changes are collected and sent when its reply is complete. The caller's own invalidations
-// follow the reply. Invalidations that are redirected to the caller usually precede it.
+// A request's changes are collected and sent when its reply is complete. The caller receives them after the
+// reply: first those that other clients redirect to it, then its own.
 import { CLASS_TRACKED, MAX_KEY_PREFIXES } from "../../../assembly/abi.ts";
 import { bytesOf } from "../../base/byte-text.ts";
 import { clientRow } from "../../commands/connection/rows.ts";
@@ -154,7 +154,7 @@ export class KeyTracking implements Tracking, KeyListener {
   /** Call when a command's reply is complete, also inside a transaction. */
   afterCommand(client: ClientConnection, id: number): void {
     if (this.#changes.length > 0)
-      this.#invalidateForCaller(client, this.#repliesBeforeWrite(id) ? "after" : "before", "after");
+      this.#invalidateForCaller(client, this.#awaitsFlush(client, id) ? "before" : "after");
     if (client.tracking === undefined) return;
     this.#remember(client, id);
     this.#updateGate();
@@ -179,7 +179,7 @@ export class KeyTracking implements Tracking, KeyListener {
 
   /** Sends invalidations for keys that were evicted before the client's request, ahead of its reply. */
   onEvicted(client: ClientConnection): void {
-    if (this.#changes.length > 0) this.#invalidateForCaller(client, "here", "here");
+    if (this.#changes.length > 0) this.#invalidateForCaller(client, "here");
   }
 
   /** Sends the BCAST invalidations. Call it between batches of requests. */
@@ -230,17 +230,11 @@ export class KeyTracking implements Tracking, KeyListener {
       this.#table.remember(args.latin1(this.#keyPositions.position(n)), client);
   }
 
-  /** @param redirectPosition position of invalidations that other clients redirect to `client` */
-  #invalidateForCaller(
-    client: ClientConnection,
-    redirectPosition: PushPosition,
-    callerPosition: PushPosition,
-  ): void {
+  #invalidateForCaller(client: ClientConnection, position: PushPosition): void {
     this.#current = client;
-    this.#position = redirectPosition;
+    this.#position = position;
     this.#invalidateChanged();
     this.#current = undefined;
-    this.#position = callerPosition;
     const bodies = this.#callerInvalidations;
     this.#callerInvalidations = [];
     for (const body of bodies)
@@ -248,11 +242,12 @@ export class KeyTracking implements Tracking, KeyListener {
     this.#position = "here";
   }
 
-  /** True if the current command replies before it changes the key that it reads. SET reads only with GET. */
-  #repliesBeforeWrite(id: number): boolean {
+  /** True for a synchronous flush. Redis blocks its caller, who therefore gets the invalidation before the reply. */
+  #awaitsFlush(client: ClientConnection, id: number): boolean {
     const { table, args } = this.parts;
-    if (table.rows[id]!.command.repliesFirst === undefined) return false;
-    return findKeys(table, id, args, this.#keyPositions) && !this.#keyPositions.flags(0).includes("OW");
+    const { fullName } = table.rows[id]!;
+    if (fullName !== "flushall" && fullName !== "flushdb") return false;
+    return !client.cannotBlock && !(args.count > 1 && args.is(1, "ASYNC"));
   }
 
   #invalidateChanged(): void {

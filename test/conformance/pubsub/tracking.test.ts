@@ -93,14 +93,11 @@ describe("invalidations caused by writes", () => {
       }));
   }
 
-  test("a REDIRECT target receives invalidations before the reply to its own write, and immediately for other writes", () =>
+  test("a REDIRECT target receives invalidations after the reply to its own write, and immediately for other writes", () =>
     same({ reader: 3, old: 2, target: 3, other: 2 }, async (group) => {
       for (const who of ["reader", "old"])
         await group.send(who, ["CLIENT", "TRACKING", "ON", "REDIRECT", "$target"]);
       for (const write of WRITES) {
-        // Skip a known difference. For an expiry time in the past, redis-server sends the invalidation before
-        // the reply, and slotmesh sends it after the reply.
-        if (write.join(" ") === "EXPIRE k -1") continue;
         await group.send("reader", READ);
         await group.send("target", write);
         await group.send("old", READ);
@@ -332,7 +329,7 @@ describe("the tracking table", () => {
     ["TYPE", "k"],
     ["OBJECT", "ENCODING", "k"],
     ["MEMORY", "USAGE", "m"],
-    ["DUMP", "k"],
+    ["DUMP", "m"],
     ["STRLEN", "k"],
     ["GETRANGE", "k", "0", "x"],
     ["LCS", "k", "l"],
