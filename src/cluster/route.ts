@@ -102,9 +102,9 @@ const HERE: FinalVerdict = { type: "here" };
 export function route(state: RoutingState, request: RouteRequest): Verdict {
   const { slot } = request;
   if (state.solo) return HERE;
+  if (request.crossSlot) return { type: "crossSlot" };
   const owner = state.slots.owner(slot);
   if (owner === undefined) return { type: "unbound" };
-  if (request.crossSlot) return { type: "crossSlot" };
   if (state.slots.migrating.get(slot) === UNFILLED)
     return request.fills === true ? HERE : { type: "unbound" };
   const down = reasonDown(state, request);

@@ -87,7 +87,10 @@ export class Router {
     /** Upward link. Undefined outside cluster mode. */
     public authority?: SlotAuthority,
   ) {
-    this.hasKeys = table.hasKeys;
+    // Any node can end a subscription, so the channels of SUNSUBSCRIBE need no route.
+    this.hasKeys = Uint8Array.from(table.rows, ({ id, fullName }) =>
+      fullName === "sunsubscribe" ? 0 : table.hasKeys[id]!,
+    );
     this.#onlyKey = table.onlyKey;
     this.#followsBinding = Uint8Array.from(table.rows, ({ group, fullName }) =>
       group === "pubsub" || fullName === "info" ? 1 : 0,

@@ -69,6 +69,17 @@ const word = (random: Random): string =>
   ]);
 
 /**
+ * Intended differences, in requests that fail on any node. Redis finds the keys of XREAD and XREADGROUP behind an
+ * unknown option, and does not find a destination of GEORADIUS in the place of the unit.
+ */
+function isRoutedDifferently([name, ...args]: Words): boolean {
+  if (name === "georadius") return /^store(dist)?$/i.test(args[4]!);
+  return name!.startsWith("xread") && !STREAM_OPTIONS.test(args.join(" "));
+}
+
+const STREAM_OPTIONS = /^(?:(?:GROUP \S* \S*|(?:COUNT|BLOCK) \S*|NOACK) )*STREAMS /;
+
+/**
  * Generates requests with random arguments for every command that takes keys.
  * @param before arguments to prepend to each request
  */
@@ -83,14 +94,13 @@ function anyRequests(random: Random, ...before: Words): readonly Words[] {
 }
 
 test("requests with random arguments are routed as in redis-server", () =>
-  seeded((random) => expectSameRoutes(anyRequests(random))));
+  seeded((random) => expectSameRoutes(anyRequests(random).filter((words) => !isRoutedDifferently(words)))));
 
 test("COMMAND GETKEYSANDFLAGS returns the same keys as redis-server for random arguments", () =>
   seeded((random) => expectSameReplies(anyRequests(random, "COMMAND", "GETKEYSANDFLAGS"))));
 
 test("a destination key counts for routing in any position", async () => {
   await expectSameRoutes([
-    ["GEORADIUS", "13.425827", "38.141764", "100000", "Mi", "STORE", "{g}3"],
     ["GEORADIUS", "{a}1", "1", "2", "3", "m", "STORE", "{a}2", "STOREDIST", "{c}1"],
     ["GEORADIUSBYMEMBER", "{a}1", "m", "3", "m", "STORE", "STORE", "{c}1"],
     ["SORT", "{a}1", "STORE", "{c}1", "STORE", "{a}2"],

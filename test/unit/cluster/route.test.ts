@@ -48,7 +48,7 @@ test("an unassigned slot or a cluster that is down gives CLUSTERDOWN", () => {
   const node = new OneNode(THREE_MASTERS);
   node.mustCluster("delslots 9");
   node.setClusterOk(false);
-  expect(ask(node, { slot: 9, crossSlot: true })).toBe("CLUSTERDOWN Hash slot not served");
+  expect(ask(node, { slot: 9, crossSlot: true })).toStartWith("CROSSSLOT");
   expect(ask(node, { slot: 1 })).toBe("CLUSTERDOWN The cluster is down");
   expect(ask(node, { slot: 1, shardPubsub: true })).toBe("here");
   const reading = new OneNode(THREE_MASTERS, { allowReadsWhenDown: true, allowPubsubShardWhenDown: false });
