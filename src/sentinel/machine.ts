@@ -157,6 +157,7 @@ export class SentinelMachine {
     this.#lastTickMs = nowMs;
     if (sinceMs >= 0 && sinceMs <= state.timings.tiltTrigger) return;
     state.tiltSinceMs = nowMs;
+    state.tiltCount++;
     step.emitEvent("warning", "+tilt", "#tilt mode entered");
   }
 

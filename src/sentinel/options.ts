@@ -73,7 +73,7 @@ export const settingText = (value: string | number | boolean): string =>
 
 /** Sets a global option. Returns false if the value is invalid. */
 export function setSentinelOption(
-  { settings }: SentinelState,
+  { settings }: Pick<SentinelState, "settings">,
   option: SentinelOption,
   value: string,
 ): boolean {

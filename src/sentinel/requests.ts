@@ -6,7 +6,7 @@ import { isEpoch, vote } from "./election.ts";
 import { startFailover } from "./failover.ts";
 import type { Master } from "./instance.ts";
 import { addMaster, removeMaster, resetMaster } from "./masters.ts";
-import { type MasterOption, SENTINEL_OPTIONS, setMasterOption, setSentinelOption } from "./options.ts";
+import { type MasterOption, type SentinelOption, setMasterOption, setSentinelOption } from "./options.ts";
 import { bestReplica } from "./promotion.ts";
 import { parseAddress, type SentinelState } from "./state.ts";
 import type { StepContext } from "./step-context.ts";
@@ -109,18 +109,12 @@ export function changeMaster(
   return undefined;
 }
 
-/**
- * SENTINEL CONFIG SET. Returns true on success, false for an invalid value, and undefined for an unknown
- * option.
- */
-export function setGlobalOption(step: StepContext, name: string, value: string): boolean | undefined {
+/** SENTINEL CONFIG SET. The values must be valid. */
+export function setGlobalOptions(step: StepContext, values: ReadonlyMap<SentinelOption, string>): void {
   const { state } = step;
-  const option = SENTINEL_OPTIONS.find((known) => known.name === name);
-  if (option === undefined) return undefined;
-  if (!setSentinelOption(state, option, value)) return false;
+  for (const [option, value] of values) setSentinelOption(state, option, value);
   step.save();
-  if (name === "sentinel-user" || name === "sentinel-pass") {
+  if (values.keys().some(({ field }) => field === "user" || field === "password")) {
     for (const { kind, link } of state.instances()) if (kind === "sentinel") disconnect(step, link);
   }
-  return true;
 }

@@ -70,6 +70,8 @@ export class SentinelState {
    * detection and failovers after a clock jump or stall.
    */
   tiltSinceMs: number | undefined;
+  /** The number of stalls that have started or prolonged TILT mode. */
+  tiltCount = 0;
   /**
    * True if the configuration file reflects the current state. While this is false, the sentinel does not
    * send its vote to other sentinels.

@@ -108,6 +108,7 @@ export function sentinelFields(state: SentinelState, nowMs: number): readonly Fi
       "sentinel_tilt_since_seconds",
       tiltSinceMs === undefined ? -1 : Math.floor((nowMs - tiltSinceMs) / 1000),
     ],
+    ["sentinel_total_tilt", state.tiltCount],
     ["sentinel_running_scripts", scripts.runningCount],
     ["sentinel_scripts_queue_length", scripts.jobs.length],
     [

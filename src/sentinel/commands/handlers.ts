@@ -15,7 +15,13 @@ import { HELLO_CHANNEL } from "../connections.ts";
 import { handleHello } from "../hello.ts";
 import type { Instance, Master } from "../instance.ts";
 import { parseInteger } from "../number.ts";
-import { MASTER_OPTIONS, SENTINEL_OPTIONS, sentinelOptionText } from "../options.ts";
+import {
+  MASTER_OPTIONS,
+  SENTINEL_OPTIONS,
+  type SentinelOption,
+  sentinelOptionText,
+  setSentinelOption,
+} from "../options.ts";
 import { currentAddress } from "../phase.ts";
 import * as requests from "../requests.ts";
 import { CRASHES, type SentinelState } from "../state.ts";
@@ -227,30 +233,48 @@ function checkScript({ state }: SentinelApi, option: string, path: string): void
 
 export function config(sentinel: SentinelApi, args: Args, reply: Reply, ctx: Context): void {
   redactAfter(ctx, args, "SENTINEL-PASS", 1);
-  if (args.is(2, "GET") && args.count === 4) return configGet(sentinel, args, reply, ctx);
-  if (args.is(2, "SET") && args.count === 5) return configSet(sentinel, args, reply, ctx);
-  throw new ReplyError("ERR Only SENTINEL CONFIG GET <option> / SET <option> <value> are supported.");
+  if (args.is(2, "GET")) return configGet(sentinel, args, reply, ctx);
+  if (args.is(2, "SET") && args.count >= 5) return configSet(sentinel, args, reply, ctx);
+  throw new ReplyError(
+    "ERR Only SENTINEL CONFIG GET <param> [<param> <param> ...] / SET <param> <value> [<param> <value> ...] are supported.",
+  );
 }
 
 function configGet(sentinel: SentinelApi, args: Args, reply: Reply, ctx: Context): void {
   const { state } = sentinel;
-  const glob = new Glob(bytesOf(args.latin1(3)), { ignoreCase: true });
   const hidden = state.settings.password !== "" && isUntrusted(sentinel, ctx) ? "sentinel-pass" : undefined;
-  const found = SENTINEL_OPTIONS.filter(({ name }) => name !== hidden && glob.matches(bytesOf(name)));
+  const found = new Set<SentinelOption>();
+  for (let at = 3; at < args.count; at++) {
+    const glob = new Glob(bytesOf(args.latin1(at)), { ignoreCase: true });
+    for (const option of SENTINEL_OPTIONS)
+      if (option.name !== hidden && glob.matches(bytesOf(option.name))) found.add(option);
+  }
   pairs(
     reply,
-    found.map((option) => [option.name, sentinelOptionText(state, option)]),
+    Array.from(found, (option) => [option.name, sentinelOptionText(state, option)]),
   );
 }
 
+/** Changes all given options, or none if one is invalid. */
 function configSet(sentinel: SentinelApi, args: Args, reply: Reply, ctx: Context): void {
-  const [givenName, value] = [args.latin1(3), args.latin1(4)];
-  const name = lowerAscii(givenName);
   protectSentinelPass(sentinel, ctx);
-  if (name === "sentinel-pass" && isUntrusted(sentinel, ctx)) throw NEEDS_LOGIN;
-  const isSet = sentinel.runRequest((step) => requests.setGlobalOption(step, name, value));
-  if (isSet === undefined) throw new ReplyError(`ERR Invalid argument '${givenName}' to SENTINEL CONFIG SET`);
-  if (!isSet) throw new ReplyError(`ERR Invalid value '${value}' to SENTINEL CONFIG SET '${givenName}'`);
+  const trial = { settings: { ...sentinel.state.settings } };
+  const values = new Map<SentinelOption, string>();
+  for (let at = 3; at < args.count; at += 2) {
+    const givenName = args.latin1(at);
+    const option = SENTINEL_OPTIONS.find(({ name }) => name === lowerAscii(givenName));
+    if (option === undefined)
+      throw new ReplyError(`ERR Invalid argument '${givenName}' to SENTINEL CONFIG SET`);
+    if (option.field === "password" && isUntrusted(sentinel, ctx)) throw NEEDS_LOGIN;
+    if (values.has(option))
+      throw new ReplyError(`ERR Duplicate argument '${givenName}' to SENTINEL CONFIG SET`);
+    if (at + 1 === args.count) throw new ReplyError(`ERR Missing argument '${givenName}' value`);
+    const value = args.latin1(at + 1);
+    if (!setSentinelOption(trial, option, value))
+      throw new ReplyError(`ERR Invalid value '${value}' to SENTINEL CONFIG SET '${givenName}'`);
+    values.set(option, value);
+  }
+  sentinel.runRequest((step) => requests.setGlobalOptions(step, values));
   replyIfSaved(sentinel, reply);
 }
 

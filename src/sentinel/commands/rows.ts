@@ -33,10 +33,10 @@ const sentinelRow = (on: Bind): Command => ({
     {
       ...admin,
       name: "config",
-      arity: -3,
+      arity: -4,
       since: "6.2.0",
-      complexity: "O(1)",
-      syntax: "set_or_get(SET set_param_value(parameter value)... | GET parameter...)",
+      complexity: "O(N) for N options.",
+      syntax: "action(SET set(parameter value)... | GET parameter...)",
       summary: "Returns or sets global options of this sentinel.",
       run: on(handlers.config),
     },
