@@ -220,7 +220,7 @@ export class Decoder {
   /** Parses the `*count` header. Here REQUEST means that the header was consumed and `#remaining` is set. */
   #head(memory: RequestMemory, end: number): Decoded {
     const { bytes } = memory;
-    const eol = lineEnd(bytes, this.at + this.#lineSeen, end);
+    const eol = lineEnd(bytes, this.at + this.#lineSeen, end, true);
     if (eol < 0) return this.#awaitLine(-1 - eol, end, "too big mbulk count string");
     this.#lineSeen = 0;
     const count = integerAt(bytes, this.at + 1, eol);
@@ -281,7 +281,7 @@ export class Decoder {
         }
       }
     }
-    const eol = lineEnd(bytes, at + this.#lineSeen, end);
+    const eol = lineEnd(bytes, at + this.#lineSeen, end, false);
     if (eol < 0) return this.#awaitLine(-1 - eol, end, "too big bulk count string");
     this.#lineSeen = 0;
     if (bytes[at] !== DOLLAR) {
@@ -383,16 +383,17 @@ export class Decoder {
 }
 
 /**
- * Returns the address of the first CR at or after `from`, provided that the byte after it has arrived. A NUL
- * byte stops the search, as in C. If there is no such CR, returns -1 minus the address at which the search
- * stopped. (Bitwise NOT would fail for addresses of 2 GiB and above.)
+ * Returns the address of the first CR at or after `from`, provided that the byte after it has arrived. If there
+ * is no such CR, returns -1 minus the address at which the search stopped. (Bitwise NOT would fail for addresses
+ * of 2 GiB and above.)
+ * @param stopsAtNul true for the header of a request, which Redis searches as a C string
  */
-function lineEnd(bytes: Uint8Array, from: number, end: number): number {
+function lineEnd(bytes: Uint8Array, from: number, end: number, stopsAtNul: boolean): number {
   let at = from;
   for (; at < end - 1; at++) {
     const byte = bytes[at]!;
     if (byte === CR) return at;
-    if (byte === 0) break;
+    if (byte === 0 && stopsAtNul) break;
   }
   return -1 - at;
 }

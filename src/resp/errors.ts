@@ -421,7 +421,7 @@ export const REWRITE_FAILED = fixed(
   "ERR Can't execute an AOF background rewriting. Please check the server logs for more information.",
 );
 export const RELOAD_OPTIONS = fixed("ERR DEBUG RELOAD only supports the MERGE, NOFLUSH and NOSAVE options.");
-export const RELOAD_FAILED = fixed("ERR Error trying to load the RDB dump");
+export const RELOAD_FAILED = fixed("ERR Error trying to load the RDB dump, check server logs.");
 
 // Functions.
 export const NO_LIBRARY_NAME = fixed("ERR library name argument was not given");

@@ -1,6 +1,6 @@
 // The commands that concern only a client's connection. They are the same in every kind of session.
 import { READ_ONLY_CLIENT_NAME } from "../../acl/read-only-client.ts";
-import { setClientName } from "../../commands/connection/clients.ts";
+import { parseClientName } from "../../commands/connection/clients.ts";
 import { writeModules } from "../../commands/server/built-in-modules.ts";
 import type { Args } from "../../engine/args.ts";
 import { REDIS_VERSION } from "../../resp/redis-version.ts";
@@ -40,17 +40,22 @@ function hello(client: ProxyClient, args: Args, reply: Reply): void {
   const version = args.count > 1 ? args.integer(1) : BigInt(client.profile.protocol);
   if (version === undefined) throw PROTOCOL_NOT_INTEGER;
   if (version !== 2n && version !== 3n) throw NO_SUCH_PROTOCOL;
+  let credentialsAt: number | undefined;
+  let clientName = client.name;
   for (let i = 2; i < args.count; i++) {
     const more = args.count - 1 - i;
     if (more >= 2 && args.is(i, "AUTH")) {
-      authenticate(client, args.latin1(i + 1), args.view(i + 2));
+      credentialsAt = i + 1;
       i += 2;
     } else if (more >= 1 && args.is(i, "SETNAME")) {
-      setClientName(client, args.latin1(i + 1));
+      clientName = parseClientName(args.latin1(i + 1));
       i += 1;
     } else throw new ReplyError(`ERR Syntax error in HELLO option '${args.latin1(i)}'`);
   }
+  if (credentialsAt !== undefined)
+    authenticate(client, args.latin1(credentialsAt), args.view(credentialsAt + 1));
   if (!client.isAuthenticated) throw HELLO_NO_AUTH;
+  client.name = clientName;
   const protocol = version === 3n ? 3 : 2;
   if (protocol !== client.profile.protocol) client.profile = { ...client.profile, protocol };
   if (client.name === READ_ONLY_CLIENT_NAME) client.profile = { ...client.profile, isReadOnly: true };

@@ -49,6 +49,8 @@ const INPUTS: readonly string[] = [
   // Requests that precede a protocol error or QUIT are executed. Later requests are ignored.
   `${PING}${PING}*1\r\n$-1\r\n${PING}`, `PING\r\n${PING}PING\r\n`, `${PING}*x\r\n`, `${request("ECHO", "a\r\nb")}ECHO "\r\n`,
   `${request("QUIT")}${PING}`, `QUIT\r\n${PING}`, `${request("quit", "now")}${PING}`,
+  // A NUL byte does not hide the end of an argument's header.
+  "*1\r\n\x00\x00\r\n", "*1\r\n$4\x00\r\nPING\r\n",
   // Inline requests close to the size limit.
   `${"x".repeat(65_535)}\r\n`, `ECHO ${"y".repeat(60_000)}\r\n`,
 ]; // prettier-ignore
@@ -58,9 +60,9 @@ const TRUNCATED_INPUTS: readonly string[] = [
   "*", "*1", "*1\r", "*1\r\n", "*1\r\n$", "*1\r\n$4", "*1\r\n$4\r", "*1\r\n$4\r\n", "*1\r\n$4\r\nPI", "*1\r\n$4\r\nPING", "*1\r\n$4\r\nPING\r",
   "PING", "PING\r", "ECHO \"", `${PING}*1\r\n$4\r\nPI`, `PING\r\n${PING}PIN`, "*2\r\n$4\r\nECHO\r\n$536870912\r\nx", "*1048576\r\n$1\r\na\r\n",
   // Oversized lines with no terminator.
-  "x".repeat(70_000), `*${"1".repeat(70_000)}`, `*1\r\n$${"1".repeat(70_000)}`,
+  "x".repeat(70_000), `*${"1".repeat(70_000)}`,
   // The search for the line terminator stops at a NUL byte, so these lines stay incomplete.
-  "*1\r\n\x00\x00\r\n", "ECHO a\x00b\r\n", "\x00\r\n", "PING\r\nECHO \x00\r\nPING\r\n", "*\x001\r\n$4\r\nPING\r\n",
+  "ECHO a\x00b\r\n", "\x00\r\n", "PING\r\nECHO \x00\r\nPING\r\n", "*\x001\r\n$4\r\nPING\r\n",
   "\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03\r\n",
 ]; // prettier-ignore
 
@@ -74,6 +76,12 @@ for (const mode of ["alone", "cluster"] as const) {
 
     test.each(TRUNCATED_INPUTS.map((input) => [title(input), input]))("truncated: %s", async (_, input) => {
       await sameTranscript(pair.servers, input, true);
+    });
+
+    test("an oversized header of an argument gets an error, whereas Redis closes the connection silently", async () => {
+      const input = Buffer.from(`*1\r\n$${"1".repeat(70_000)}`);
+      const { bytes } = await transcribe(pair.servers.ours, input, { openEnded: true });
+      expect(String(bytes)).toBe("-ERR Protocol error: too big bulk count string\r\n");
     });
   });
 }

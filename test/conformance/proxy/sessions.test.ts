@@ -237,7 +237,8 @@ test("CLIENT LIST filters clients, and CLIENT KILL disconnects them", async () =
       [...(await me!.text("CLIENT", "LIST", ...filter)).matchAll(/ name=(\w+) /g)].map(([, name]) => name!);
     expect(await names("ID", theirs, 99_999, mine)).toEqual(["listener", "me"]);
     expect(await names("TYPE", "PubSub")).toEqual(["listener"]);
-    expect(await names("TYPE", "normal")).toEqual(["me", "other"]);
+    // The order of this list is unspecified.
+    expect((await names("TYPE", "normal")).toSorted()).toEqual(["me", "other"]);
     expect(await me!.ask("CLIENT", "KILL", "ID", theirs)).toBe(1);
     await listener!.closed;
     const [, address = ""] = /addr=(\S+)/.exec(await me!.text("CLIENT", "LIST", "ID", others))!;

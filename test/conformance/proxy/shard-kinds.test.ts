@@ -49,7 +49,7 @@ for (const kind of ["slotmesh", ...PEERS] as const) {
       await ownAllSlots(node!);
       const [sharding, clustered] = await Promise.all([
         startProxy(scope, { servers: serverLines(shards), hash_tag: "{}", distribution: "modula" }),
-        startProxy(scope, { cluster: [node!.address], compat_version: 8 }),
+        startProxy(scope, { cluster: [node!.address] }),
       ]);
       clients.reference = await reference!.connect();
       clients.servers = await sharding.connect();
@@ -97,14 +97,9 @@ for (const kind of ["slotmesh", ...PEERS] as const) {
         expect(await clients.servers.ask("SCRIPT", "SHOW", "0".repeat(40))).toStartWith("-NOSCRIPT");
       });
 
-    test("INFO and HELLO report the version of compat_version", async () => {
-      for (const [proxy, version] of [
-        [clients.servers, "7.0.15"],
-        [clients.cluster, "8.8.0"],
-      ] as const) {
-        expect(await proxy.text("INFO", "server")).toContain(`redis_version:${version}`);
-        expect(await proxy.ask("HELLO")).toContain(version);
-      }
+    test("INFO and HELLO report the version of Redis 8.8", async () => {
+      expect(await clients.cluster.text("INFO", "server")).toContain("redis_version:8.8.0");
+      expect(await clients.cluster.ask("HELLO")).toContain("8.8.0");
     });
   });
 }

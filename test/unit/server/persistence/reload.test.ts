@@ -7,7 +7,7 @@ import { text } from "../../../support/rdb/rdbforms.ts";
 
 const scope = fileScope();
 const OK = "+OK\r\n";
-const FAILED = "-ERR Error trying to load the RDB dump\r\n";
+const FAILED = "-ERR Error trying to load the RDB dump, check server logs.\r\n";
 
 function withKey(): { peer: Peer; path: string; node: ReturnType<typeof bareNode> } {
   const node = bareNode(scope, { "enable-debug-command": "yes" });
