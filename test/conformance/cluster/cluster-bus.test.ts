@@ -193,7 +193,11 @@ test("Redis ignores the PING extension with which slotmesh offers its compact pa
   await first.stop("SIGTERM");
   const pongCount = (): number => node.machine.state.received.get("pong") ?? 0;
   const before = pongCount();
-  const second = await startRedis(scope, { "cluster-enabled": "yes" }, { dir: first.dir, port });
+  const second = await startRedis(
+    scope,
+    { "cluster-enabled": "yes", loglevel: "verbose" },
+    { dir: first.dir, port },
+  );
   await eventually(() => pongCount() > before + 3);
   const warnings = second.child.output.match(/Received unknown extension type 29549/g) ?? [];
   expect(warnings.length).toBeGreaterThan(0);

@@ -3,13 +3,17 @@ import { commandTable } from "../../../src/commands/families.ts";
 import type { Row } from "../../../src/commands/table.ts";
 import type { Server } from "../../support/servers.ts";
 
-/** Returns the rows of the commands that `redis` also has. The vector set commands have tests of their own. */
+/**
+ * Returns the rows of the commands that `redis` also has, except TRIMSLOTS, which slotmesh refuses. The vector set
+ * commands have tests of their own.
+ */
 export async function judgedRows(redis: Server): Promise<Row[]> {
   const client = await redis.connect();
   const names = new Set((await client.must("COMMAND", "LIST")) as string[]);
   client.close();
   return commandTable.rows.filter(
-    ({ fullName, command }) => names.has(fullName) && !command.flags.includes("module"),
+    ({ fullName, command }) =>
+      names.has(fullName) && fullName !== "trimslots" && !command.flags.includes("module"),
   );
 }
 

@@ -20,6 +20,7 @@ import { fileScope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
 import { eventually } from "../../support/eventually.ts";
 import { parseInfo } from "../../support/info.ts";
+import { peerProgram } from "../../support/peers.ts";
 import { run } from "../../support/process.ts";
 import { variants } from "../../support/repetitions.ts";
 import { type Flags, type Server, startRedis, startSubject } from "../../support/servers.ts";
@@ -121,7 +122,7 @@ describe("each server loads the AOF that the other wrote", () => {
     const base = readdirSync(dirname(manifest)).find((name) => name.includes(".base."))!;
     const beginsWithTime = readFileSync(join(dirname(manifest), base), "latin1").startsWith("#TS:");
     expect(beginsWithTime).toBe(flags["aof-timestamp-enabled"] === "yes");
-    const { code, output } = await run(["redis-check-aof", manifest]);
+    const { code, output } = await run([peerProgram("redis", "check-aof"), manifest]);
     expect(output).toContain("All AOF files and manifest are valid");
     expect(code).toBe(0);
     const reader = await to(flags, writer.dir);
@@ -136,7 +137,7 @@ describe("each server loads the AOF that the other wrote", () => {
 
 /**
  * Returns the names and contents of the files in the AOF directory. Omits the contents of RDB files, which
- * differ between servers, and slotmesh's checksums.
+ * differ between servers, slotmesh's checksums, and the replication offsets in Redis's manifest.
  */
 function filesOf({ dir }: Server): readonly (readonly [string, string])[] {
   const path = join(dir, "appendonlydir");
@@ -144,7 +145,7 @@ function filesOf({ dir }: Server): readonly (readonly [string, string])[] {
   const textOf = (name: string): string =>
     name.endsWith(".rdb") || statSync(join(path, name)).isDirectory()
       ? ""
-      : withoutChecksums(readFileSync(join(path, name), "latin1"));
+      : withoutChecksums(readFileSync(join(path, name), "latin1")).replaceAll(/ (start|end)offset \d+/g, "");
   return readdirSync(path)
     .toSorted()
     .map((name) => [name, textOf(name)]);

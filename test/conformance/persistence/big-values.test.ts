@@ -1,8 +1,10 @@
 // Tests RESTORE of large values, which slotmesh loads incrementally. The replies, the resulting data and the
 // replication stream must be the same as redis-server's.
 import { beforeAll, expect, test } from "bun:test";
+import { RDB_PAYLOAD_FOOTER } from "../../../assembly/rdb/format.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { seeded, type Random } from "../../support/random.ts";
+import { payload as withFooter } from "../../support/rdb/rdbforms.ts";
 import type { Argument } from "../../support/resp.ts";
 import { startRedis, startSubject } from "../../support/servers.ts";
 import { listenToStream, type StreamListener } from "../../support/replication/stream-listener.ts";
@@ -72,7 +74,8 @@ for (const [name, make] of Object.entries(VALUES))
     await seeded(async (random) => {
       for (const request of make(random)) await expectEqual(...request);
       const { raw } = await redis.client.reply("DUMP", KEY);
-      const payload = raw.subarray(raw.indexOf("\r\n") + 2, -2);
+      // slotmesh rewrites a payload that an older replica could not read, so this one declares an old RDB version.
+      const payload = withFooter(raw.subarray(raw.indexOf("\r\n") + 2, -2 - RDB_PAYLOAD_FOOTER));
       expect(payload.length).toBeGreaterThan(BIG);
       await Promise.all([redis.next(), subject.next()]);
       await expectEqual("RESTORE", "copy", 0, payload);

@@ -2,13 +2,12 @@
 // slotmesh accepts a payload, redis-server with `sanitize-dump-payload yes` must accept slotmesh's DUMP of
 // that key and compute the same digest.
 import { expect, test } from "bun:test";
-import { RDB_TYPE_MODULE } from "../../../assembly/rdb/format.ts";
+import { RDB_TYPE_MODULE, RDB_VERSION_FIELD_EXPIRY } from "../../../assembly/rdb/format.ts";
 import { payloadVersion } from "../../../src/rdb/payload.ts";
 import { mutated } from "../../support/fuzz/mutations.ts";
 import { RestoreFuzzer } from "../../support/fuzz/restore-fuzzer.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
-import { hasPeer } from "../../support/peers.ts";
 import { type Random, seeded } from "../../support/random.ts";
 import { payload } from "../../support/rdb/rdbforms.ts";
 import { repetitions } from "../../support/repetitions.ts";
@@ -55,8 +54,6 @@ test("every corrupted payload that slotmesh accepts results in a value that Redi
     startRedis(scope, { "sanitize-dump-payload": "yes" }),
   ]);
   const [subject, redis] = await Promise.all([ours.connect(), theirs.connect()]);
-  const newer = hasPeer("redis") ? await startRedis(scope, { "sanitize-dump-payload": "yes" }) : undefined;
-  const redis8 = await newer?.connect();
   await seeded(async (random) => {
     const fuzzer = new RestoreFuzzer(random.below(2 ** 31));
     const values = await redisPayloads(redis, random);
@@ -74,13 +71,10 @@ test("every corrupted payload that slotmesh accepts results in a value that Redi
       }
       accepted++;
       const again = await dump(subject, "k");
-      if (again[0] === RDB_TYPE_MODULE) continue; // these servers have no modules
-      if (payloadVersion(again) > 10) {
-        // Only Redis 8 reads this type. It drops fields that have expired, so the digests may differ.
-        if (redis8 !== undefined) expect(await redis8.ask("RESTORE", "k", 0, again, "REPLACE")).toBe("OK");
-        continue;
-      }
+      if (again[0] === RDB_TYPE_MODULE) continue; // the judge lacks these modules
       expect(await redis.ask("RESTORE", "k", 0, again, "REPLACE")).toBe("OK");
+      // A field that expires can be gone on one server only.
+      if (payloadVersion(again) === RDB_VERSION_FIELD_EXPIRY) continue;
       const digest = await redis.ask("DEBUG", "DIGEST-VALUE", "k");
       expect(await subject.ask("DEBUG", "DIGEST-VALUE", "k")).toEqual(digest);
     }

@@ -1,5 +1,6 @@
-// Compares DUMP and RESTORE of strings with redis-server. Payloads and error messages must be identical.
+// Compares DUMP and RESTORE of strings with redis-server. Values and error messages must be identical.
 import { beforeAll, describe, expect, test } from "bun:test";
+import { RDB_PAYLOAD_CHECKSUM, RDB_PAYLOAD_FOOTER } from "../../../assembly/rdb/format.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
 import { repetitions } from "../../support/repetitions.ts";
@@ -38,6 +39,14 @@ async function expectNear(...request: Request): Promise<void> {
   expect(near(30)(expected, found), request.map(String).join(" ")).toBeUndefined();
 }
 
+/** Compares the payloads without their footers, because slotmesh declares an older RDB version. Returns Redis's. */
+async function expectSameDump(key: string): Promise<Buffer> {
+  const [expected, found] = (await both(["DUMP", key])).map(bulk) as [Buffer, Buffer];
+  expect(found.subarray(0, -RDB_PAYLOAD_FOOTER)).toEqual(expected.subarray(0, -RDB_PAYLOAD_FOOTER));
+  await redis.ok("RESTORE", "verified", 0, found, "REPLACE");
+  return expected;
+}
+
 /** Returns the content of a bulk string reply. */
 function bulk(reply: string): Buffer {
   return Buffer.from(reply.slice(reply.indexOf("\r\n") + 2, -2), "latin1");
@@ -70,7 +79,7 @@ describe("DUMP", () => {
     for (let i = 0; i < repetitions(100, 1500); i++) values.push(randomValue(random));
     for (const [i, value] of values.entries()) {
       await expectEqual("SET", "key", value);
-      const payload = bulk(await expectEqual("DUMP", "key"));
+      const payload = await expectSameDump("key");
       expect(payload.length).toBeGreaterThan(10);
       const other = await both(["RESTORE", "copy", 0, payload, "REPLACE"]);
       expect(other).toEqual(["+OK\r\n", "+OK\r\n"]);
@@ -83,13 +92,13 @@ describe("DUMP", () => {
   test("returns the same bytes as Redis for strings that become or stop being integers", async () => {
     await expectEqual("DEL", "key");
     await expectEqual("APPEND", "key", "12");
-    await expectEqual("DUMP", "key");
+    await expectSameDump("key");
     await expectEqual("INCR", "key");
-    await expectEqual("DUMP", "key");
+    await expectSameDump("key");
     await expectEqual("APPEND", "key", "x");
-    await expectEqual("DUMP", "key");
+    await expectSameDump("key");
     await expectEqual("SETRANGE", "key", 40, "tail");
-    await expectEqual("DUMP", "key");
+    await expectSameDump("key");
     await expectEqual("DUMP", "absent");
   });
 });
@@ -97,11 +106,11 @@ describe("DUMP", () => {
 describe("RESTORE", () => {
   test("rejects invalid requests with Redis's errors, checked in the same order", async () => {
     await expectEqual("SET", "source", "value");
-    const payload = bulk(await expectEqual("DUMP", "source"));
+    const payload = await expectSameDump("source");
     await expectEqual("SET", "taken", "1");
     const cut = payload.subarray(0, -1);
     const newer = Buffer.from(payload);
-    newer.writeUInt16LE(11, newer.length - 10);
+    newer.writeUInt16LE(79, newer.length - RDB_PAYLOAD_FOOTER);
     const ttls = ["0", "-1", "abc", "1.5", "", "9223372036854775807", "9223372036854775808", "100000"];
     const options: string[][] = [
       [],
@@ -122,10 +131,14 @@ describe("RESTORE", () => {
       for (const ttl of ttls) {
         for (const given of [payload, cut, newer, Buffer.from(""), Buffer.from("0123456789")]) {
           for (const option of options) {
-            await expectEqual("DEL", "free");
-            await expectEqual("SET", "taken", "1");
-            await expectEqual("RESTORE", key, ttl, given, ...option);
-            await expectEqual("GET", key);
+            const restore = ["RESTORE", key, ttl, given, ...option];
+            const requests = [["DEL", "free"], ["SET", "taken", "1"], restore, ["GET", key]];
+            const [expected, found] = await Promise.all(
+              [redis, subject].map(async (client) =>
+                (await client.pipeline(requests)).map(({ raw }) => raw.toString("latin1")),
+              ),
+            );
+            expect(found, restore.join(" ")).toEqual(expected!);
           }
         }
       }
@@ -133,9 +146,24 @@ describe("RESTORE", () => {
     await expectEqual("RESTORE", "free", "0");
   }, 60_000);
 
+  const withoutChecksum = (version: number): Buffer =>
+    Buffer.from([0, 1, 97, version, 0, ...Buffer.alloc(RDB_PAYLOAD_CHECKSUM)]);
+
+  test.each([12, 14])("accepts a payload of version %d without a checksum", async (version) => {
+    expect(await expectEqual("RESTORE", "unchecked", 0, withoutChecksum(version), "REPLACE")).toBe("+OK\r\n");
+    await expectEqual("GET", "unchecked");
+  });
+
+  test("unlike Redis, requires the checksum in a version whose servers always write it", async () => {
+    expect(await both(["RESTORE", "unchecked", 0, withoutChecksum(11), "REPLACE"])).toEqual([
+      "+OK\r\n",
+      "-ERR DUMP payload version or checksum are wrong\r\n",
+    ]);
+  });
+
   test("applies relative and absolute TTLs, and does not create a key that has already expired", async () => {
     await expectEqual("SET", "source", "value");
-    const payload = bulk(await expectEqual("DUMP", "source"));
+    const payload = await expectSameDump("source");
     const at = Date.now() + 100_000;
     await expectEqual("RESTORE", "expiring", at, payload, "ABSTTL", "REPLACE");
     await expectEqual("PEXPIRETIME", "expiring");

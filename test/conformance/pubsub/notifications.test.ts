@@ -2,7 +2,7 @@
 // tested twice: with a separate subscriber, and with the writing client as the subscriber. Another test
 // checks that `SCRIPTS` covers the write commands.
 import { beforeAll, describe, expect, test } from "bun:test";
-import { commandTable } from "../../../src/commands/families.ts";
+import { hasPeer } from "../../support/peers.ts";
 import { useServerPair } from "../harness/server-pair.ts";
 import { expectSameDialogue } from "../harness/dialogue.ts";
 import type { Words } from "../harness/client-group.ts";
@@ -22,14 +22,10 @@ beforeAll(async () => {
 });
 
 /**
- * Parses requests separated by newlines or `;`, with arguments separated by spaces. Skips commands that are
- * not in the command table.
+ * Parses requests separated by newlines or `;`, with arguments separated by spaces.
  */
 const requests = (text: string): readonly Words[] =>
-  text
-    .split(/[\n;]/)
-    .map((line) => line.trim().split(" "))
-    .filter(([name]) => commandTable.named(name!) !== undefined);
+  text.split(/[\n;]/).map((line) => line.trim().split(" "));
 
 /**
  * DUMP payload of a string. The string is chosen so that the payload's checksum is pure ASCII. Requests in
@@ -43,6 +39,16 @@ const SCRIPTS: Readonly<Record<string, string>> = {
     GETEX k EX 50;GETEX k PERSIST;GETEX k PERSIST;GETEX k EXAT 1;GETEX k EX 50;MSET a 1 b 2 a 3;MSETNX a 1 c 2;MSETNX d 1 e 2
     APPEND a x;APPEND a-new x;APPEND a-new ;SETRANGE a 3 y;SETRANGE r 3 y;SETRANGE a 0 ;INCR i;INCRBY i 5;DECR i;DECRBY i 2
     INCRBYFLOAT i 1.5;INCRBYFLOAT f 1.5;INCR a;INCRBYFLOAT a 1`,
+  "conditional strings": `SET k v IFEQ a;SET k v IFNE a;SET k w IFEQ v GET;SET k v IFDNE 0000000000000000 EX 100;DIGEST k;DIGEST n
+    DELEX k IFEQ w;DELEX k IFEQ v;DELEX k IFNE v;DELEX k;SET k v;DELEX k;SET k v;SET k v PXAT 1;SET k v PXAT 1
+    MSETEX 2 a 1 b 2 EX 100;MSETEX 1 a 1 NX;MSETEX 2 a 1 a 3 XX KEEPTTL;BITOP DIFF d a b;BITOP ONE d n;BITOP ONE d n
+    INCREX i;INCREX i EX 100;INCREX i EX 100 ENX;INCREX i PERSIST;INCREX i PERSIST;INCREX i UBOUND 1
+    INCREX i UBOUND 1 SATURATE;INCREX i PXAT 1;INCREX i PXAT 1;INCREX i BYFLOAT 0.5`,
+  "field expiry": `HSETEX h EX 100 FIELDS 3 a 1 b 2 c 3;HEXPIRE h 200 FIELDS 1 a;HPEXPIRE h 100000 NX FIELDS 1 a;HPERSIST h FIELDS 2 a n
+    HPERSIST h FIELDS 1 a;HEXPIREAT h 9000000000 FIELDS 1 a;HGETEX h PERSIST FIELDS 1 a;HGETEX h EX 100 FIELDS 1 a;HPEXPIREAT h 1 FIELDS 1 b
+    HGETDEL h FIELDS 1 n;HGETDEL h FIELDS 2 a c`,
+  "pending entries and producers": `XADD x 1 f v;XADD x 2 f v;XADD x 3 f v;XGROUP CREATE x g 0;XREADGROUP GROUP g c STREAMS x >;XNACK x g FAIL IDS 1 1
+    XACKDEL x g IDS 1 2;XACKDEL x g IDS 1 2;XDELEX x ACKED IDS 1 3;XDELEX x DELREF IDS 1 3;XCFGSET x IDMP-MAXSIZE 5;XIDMPRECORD x p i 1-0`,
   bitmaps: `SETBIT b 3 1;SETBIT b 3 1;SETBIT b 90 0;SETBIT new 5 0;BITFIELD b SET u8 0 9;BITFIELD b SET u8 0 9;BITFIELD b GET u8 0;BITFIELD b INCRBY i5 3 1
     BITFIELD_RO b GET u8 0;BITOP AND c b b;BITOP NOT c b;BITOP OR c none;BITOP OR c none`,
   hyperloglogs: `PFADD p a b;PFADD p a;PFADD p;PFADD q;PFADD q;PFCOUNT p;PFCOUNT p;PFMERGE p;PFMERGE q p none;PFCOUNT p q;PFMERGE new none`,
@@ -95,16 +101,6 @@ const SCRIPTS: Readonly<Record<string, string>> = {
     GEORADIUS g 13 39 1 km;GEORADIUSBYMEMBER g p 1 km STOREDIST d;GEORADIUSBYMEMBER g none 1 km STORE d;GEORADIUS g 1 1 1 km STORE d`,
 };
 
-/**
- * Commands for which redis-server sends some notifications to the calling client before the reply and some
- * after it, or in the middle of the reply. slotmesh sends all notifications of a command either before or
- * after the reply, so the order cannot be compared.
- */
-const NOTIFY_AROUND_REPLY: ReadonlySet<string> = new Set(
-  `mget zpopmin zpopmax zmpop bzpopmin bzpopmax bzmpop lmove rpoplpush blmove brpoplpush spop sinterstore sunionstore
-  sdiffstore zinterstore zunionstore zdiffstore zrangestore`.split(/\s+/),
-);
-
 describe("keyspace notifications", () => {
   for (const [name, script] of Object.entries(SCRIPTS)) {
     test(`${name}: a separate subscriber receives the same events`, () =>
@@ -115,10 +111,7 @@ describe("keyspace notifications", () => {
     test(`${name}: the writing client receives events and replies in the same order`, () =>
       expectSameDialogue(pair.servers, { writer: 3 }, async (group) => {
         await group.send("writer", ["PSUBSCRIBE", "__*key*__:*"]);
-        await group.send(
-          "writer",
-          ...requests(script).filter(([word]) => !NOTIFY_AROUND_REPLY.has(word!.toLowerCase())),
-        );
+        await group.send("writer", ...requests(script));
       }));
   }
 
@@ -176,6 +169,19 @@ describe("keyspace notifications", () => {
         "writer",
         ...requests("MULTI;SET k v;INCR i;GETDEL k;LPUSH l a;LPOP l;GET n;DEL i;EXEC"),
       );
+    }));
+});
+
+describe.skipIf(!hasPeer("valkey"))("Valkey's commands", () => {
+  const valkey = useServerPair("alone", "valkey");
+  const script = requests(`SET k v;DELIFEQ k w;DELIFEQ k v;DELIFEQ k v;GEOADD g 1 1 m
+    GEOSEARCHSTORE d g BYPOLYGON 3 0 0 5 0 0 5;GEOSEARCHSTORE d g BYPOLYGON 3 9 9 5 9 9 5`);
+
+  test("have the same events and key flags", () =>
+    expectSameDialogue(valkey.servers, { listener: 2, writer: 2 }, async (group) => {
+      await group.send("listener", ["CONFIG", "SET", "notify-keyspace-events", "EAmn"], ["PSUBSCRIBE", "*"]);
+      await group.send("writer", ...script);
+      await group.send("writer", ...script.map((words) => ["COMMAND", "GETKEYSANDFLAGS"].concat(words)));
     }));
 });
 

@@ -2,6 +2,7 @@
 // be identical in RESP2 and in RESP3.
 import { beforeAll, beforeEach, describe, expect, test } from "bun:test";
 import { join } from "node:path";
+import { RDB_PAYLOAD_FOOTER } from "../../../assembly/rdb/format.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
 import { eventually } from "../../support/eventually.ts";
@@ -46,6 +47,18 @@ async function same(...request: Argument[]): Promise<Buffer> {
 }
 
 const bulk = (raw: Buffer): Buffer => raw.subarray(raw.indexOf("\r\n") + 2, -2);
+
+/** Compares two payloads without their footers, because slotmesh declares an older RDB version. Returns Redis's. */
+async function sameDump(...request: Argument[]): Promise<Buffer> {
+  const { redis, subject } = clients[0]!;
+  const [expected, found] = [
+    bulk((await redis.reply(...request)).raw),
+    bulk((await subject.reply(...request)).raw),
+  ];
+  expect(found.subarray(0, -RDB_PAYLOAD_FOOTER)).toEqual(expected.subarray(0, -RDB_PAYLOAD_FOOTER));
+  return expected;
+}
+
 const library = (code: string, name = "lib"): string => `#!lua name=${name}\n${code}`;
 const registerFunction = (body: string, name = "f"): string =>
   `redis.register_function('${name}', function(keys, args) ${body} end)`;
@@ -216,9 +229,9 @@ describe("FUNCTION DUMP and FUNCTION RESTORE", () => {
   );
 
   test("payloads are identical to Redis's, and are restored with every policy", async () => {
-    await same("FUNCTION", "DUMP");
+    await sameDump("FUNCTION", "DUMP");
     await same("FUNCTION", "LOAD", "REPLACE", code);
-    const dumped = bulk(await same("FUNCTION", "DUMP"));
+    const dumped = await sameDump("FUNCTION", "DUMP");
     await same("FUNCTION", "RESTORE", dumped);
     await same("FUNCTION", "RESTORE", dumped, "REPLACE");
     await same("FUNCTION", "FLUSH");
@@ -232,7 +245,7 @@ describe("FUNCTION DUMP and FUNCTION RESTORE", () => {
   });
 
   test("invalid payloads are rejected with Redis's errors", async () => {
-    const nothing = bulk(await same("FUNCTION", "DUMP"));
+    const nothing = await sameDump("FUNCTION", "DUMP");
     const damaged = Buffer.from(nothing);
     damaged[5] = 255 - (damaged[5] ?? 0);
     for (const payload of ["", "x", "twelve bytes", damaged]) await same("FUNCTION", "RESTORE", payload);
@@ -240,7 +253,7 @@ describe("FUNCTION DUMP and FUNCTION RESTORE", () => {
     await same("FUNCTION", "ReStore", nothing, "FLUSH", "APPEND");
     await same("FUNCTION", "RESTORE");
     await same("SET", "key", "value");
-    await same("FUNCTION", "RESTORE", bulk(await same("DUMP", "key")));
+    await same("FUNCTION", "RESTORE", await sameDump("DUMP", "key"));
   });
 });
 
@@ -309,7 +322,7 @@ test("each server loads functions from the other's RDB and AOF files", async () 
       if ("appendonly" in flags) expect(await loaded.ask("FCALL", "g", 0)).toBe("later");
       await reader.stop();
     }
-}, 60_000);
+});
 
 test("redis-cli --functions-rdb fetches the functions but no keys", async () => {
   const source = await subjectServer.connect();

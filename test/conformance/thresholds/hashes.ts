@@ -2,7 +2,7 @@
 // entry count and value length, the size of the allocation that stores a key with its value, integer
 // encodings, and hash table growth. A test script is a list of requests (see script.ts).
 import type { Random } from "../../support/random.ts";
-import type { Args, Fixture, ScriptGenerator } from "./script.ts";
+import type { Args, CommandGenerator, Fixture, ScriptGenerator } from "./script.ts";
 import { around, integer, lengthOf, textOf } from "../harness/sizes.ts";
 
 const ENTRIES = ["0", "1", "2", "3", "8", "16", "128", "128", "512", "100000"] as const;
@@ -68,6 +68,17 @@ const several = (random: Random, fixture: Fixture): string[] =>
 const some = (random: Random, fixture: Fixture): string[] =>
   several(random, fixture).flatMap((name) => [name, content(random)]);
 
+const FAR_SECONDS = 9_000_000_000;
+
+function fields(random: Random, fixture: Fixture): Args {
+  const names = several(random, fixture);
+  return ["FIELDS", names.length, ...names];
+}
+
+const expire =
+  (name: string, far: number): CommandGenerator =>
+  (random, fixture) => [name, fixture.key, random.chance(0.2) ? 0 : far, ...fields(random, fixture)];
+
 export const hashes: ScriptGenerator = {
   name: "a hash",
   sizes: [1, 1, 1, ...around(2, 3, 8, 16, 32, 64, 108, 128)],
@@ -87,6 +98,14 @@ export const hashes: ScriptGenerator = {
     hdel: (random, fixture) => ["HDEL", fixture.key, ...(random.chance(0.1) ? fixture.parts : several(random, fixture)), "none"],
     hincrby: (random, fixture) => ["HINCRBY", fixture.key, known(random, fixture), integer(random)],
     hincrbyfloat: (random, fixture) => ["HINCRBYFLOAT", fixture.key, known(random, fixture), numeric(random)],
+    hsetex: (random, fixture) => ["HSETEX", fixture.key, ...random.pick<Args>([[], ["KEEPTTL"], ["EXAT", FAR_SECONDS]]), "FIELDS", 1, known(random, fixture), content(random)],
+    hgetex: (random, fixture) => ["HGETEX", fixture.key, ...random.pick<Args>([["PERSIST"], ["EXAT", 1], ["EXAT", FAR_SECONDS]]), ...fields(random, fixture)],
+    hgetdel: (random, fixture) => ["HGETDEL", fixture.key, ...fields(random, fixture)],
+    hpersist: (random, fixture) => ["HPERSIST", fixture.key, ...fields(random, fixture)],
+    hexpire: expire("HEXPIRE", FAR_SECONDS),
+    hpexpire: expire("HPEXPIRE", FAR_SECONDS * 1000),
+    hexpireat: expire("HEXPIREAT", FAR_SECONDS),
+    hpexpireat: expire("HPEXPIREAT", FAR_SECONDS * 1000),
   },
   reads: (random, fixture) => [
     ["HLEN", fixture.key],

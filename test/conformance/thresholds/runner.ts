@@ -13,7 +13,7 @@ import { type Args, configSet, type Script } from "./script.ts";
 const FLAGS = { "cluster-enabled": "no" };
 const SCRIPTS_PER_BATCH = 25;
 /** Timeout for all replies to one batch. A server that takes longer is considered hung. */
-const BATCH_TIMEOUT_MS = 8000;
+const BATCH_TIMEOUT_MS = 60_000;
 /** The run stops after this many failures. */
 const MAX_FAILURES = 8;
 

@@ -11,6 +11,8 @@ const id = (random: Random, { size }: Fixture): string =>
 const ids = (random: Random, fixture: Fixture): string[] =>
   Array.from({ length: random.pick([1, 1, 2, 10]) }, () => id(random, fixture));
 
+const policy = (random: Random): string => random.pick(["KEEPREF", "DELREF", "ACKED"]);
+
 /** Returns an XADD ID above all initial entries. */
 const next = ({ size }: Fixture): string => `${size + 1000}-*`;
 
@@ -40,6 +42,11 @@ export const streams: ScriptGenerator = {
     xsetid: (random, fixture) => ["XSETID", fixture.key, `${fixture.size + random.pick([2000, 3000])}-0`],
     xreadgroup: (random, fixture) => ["XREADGROUP", "GROUP", "g", random.pick(["ann", "bob"]), "COUNT", random.pick([1, 5, 1000]), "STREAMS", fixture.key, random.pick([">", ">", "0"])],
     xack: (random, fixture) => ["XACK", fixture.key, "g", ...ids(random, fixture)],
+    xnack: (random, fixture) => ["XNACK", fixture.key, "g", "FAIL", "IDS", 1, id(random, fixture)],
+    xackdel: (random, fixture) => ["XACKDEL", fixture.key, "g", policy(random), "IDS", 1, id(random, fixture)],
+    xdelex: (random, fixture) => ["XDELEX", fixture.key, policy(random), "IDS", 1, id(random, fixture)],
+    xcfgset: (random, fixture) => ["XCFGSET", fixture.key, "IDMP-MAXSIZE", random.pick([1, 100])],
+    xidmprecord: (random, fixture) => ["XIDMPRECORD", fixture.key, "producer", "message", id(random, fixture)],
     xclaim: (random, fixture) => ["XCLAIM", fixture.key, "g", "bob", 0, ...ids(random, fixture), ...random.pick([[], ["FORCE"], ["JUSTID"]])],
     xautoclaim: (random, fixture) => ["XAUTOCLAIM", fixture.key, "g", "bob", 0, id(random, fixture), "COUNT", random.pick([1, 10, 1000])],
   },
