@@ -3,7 +3,13 @@
 import { plain, type Reply } from "../../support/resp.ts";
 import { withoutDumpFooter } from "./state.ts";
 import type { Request } from "./step.ts";
-import { RDB_TYPE_HASH, RDB_TYPE_HASH_LISTPACK_EX } from "../../../assembly/rdb/format.ts";
+import {
+  RDB_PAYLOAD_FOOTER,
+  RDB_TYPE_HASH,
+  RDB_TYPE_HASH_LISTPACK_EX,
+  RDB_TYPE_STREAM_2,
+  RDB_TYPE_STREAM_5,
+} from "../../../assembly/rdb/format.ts";
 
 export interface IntendedDifference {
   readonly reason: string;
@@ -12,6 +18,9 @@ export interface IntendedDifference {
 
 const name = (request: Request): string => String(request.args[0]).toLowerCase();
 const option = (request: Request): string => String(request.args[1] ?? "").toLowerCase();
+
+/** The end of a stream's payload: the default duration and size (100 each), no producers, and two counters. */
+const NO_PRODUCERS = Buffer.of(0x40, 100, 0x40, 100, 0, 0, 0);
 
 const INTENDED_DIFFERENCES: readonly IntendedDifference[] = [
   {

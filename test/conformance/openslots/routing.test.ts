@@ -115,7 +115,9 @@ scenario(
   b: cluster setslot 3300 importing $A
   a: get {b}1 | get {b}2 | mget {b}1 {b}2
   b: get {b}1 | asking | get {b}1 | asking | get {b}2
-  b: asking | set {b}2 y | cluster setslot 3300 stable | get {b}2 | asking | get {b}2 | cluster countkeysinslot 3300
+  b: asking | set {b}2 y | cluster setslot 3300 stable | get {b}2 | asking | get {b}2
+  // Unlike slotmesh, Redis counts the keys of another node's slot only while it imports that slot.
+  b: cluster setslot 3300 importing $A | cluster countkeysinslot 3300 | cluster setslot 3300 stable
   a: cluster setslot 3300 migrating $B
   a: get {b}2
   b: asking | get {b}2
