@@ -226,13 +226,6 @@ export interface Command {
   /** The command does not clear the client's ASKING flag, even if it is rejected. */
   readonly keepsAsking?: true;
   /**
-   * The command writes its reply before it modifies the key that it reads. If the change causes a push
-   * message to the same connection, such as a tracking invalidation, that message follows the reply. Without
-   * this flag, the push message precedes the reply. With "ifItReads", only the forms that read the key reply first, and
-   * the engine serves those only while they cause no notification.
-   */
-  readonly repliesFirst?: true | "ifItReads";
-  /**
    * The command deletes any expired keys that it encounters. These deletions are independent of each other,
    * so they are propagated separately and not as one transaction.
    */

@@ -51,7 +51,6 @@ export const bitmaps = family("bitmap", [
     summary: "Reads, sets or increments integer fields at arbitrary bit offsets in a string.",
     syntax:
       "key [operation(GET get-block(encoding offset) | write([OVERFLOW overflow-block(WRAP | SAT | FAIL)] write-operation(SET set-block(encoding offset value:integer) | INCRBY incrby-block(encoding offset increment:integer))))...]",
-    repliesFirst: true,
     run: engine.bitfield,
   },
   {

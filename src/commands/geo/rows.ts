@@ -58,7 +58,6 @@ export const geospatial = family("geo", [
     syntax:
       "key [condition(NX | XX) ^6.2.0] [change=CH ^6.2.0] data(longitude:double latitude:double member)...",
     history: [["6.2.0", "`NX` and `XX` make the write conditional, and `CH` counts updates too."]],
-    repliesFirst: true,
     run: engine.geoadd,
   },
   {

@@ -16,7 +16,6 @@ const writesFields = {
   keys: [keyAt(1, "RW", "update")],
   since: "7.4.0",
   complexity: COMPLEXITY,
-  repliesFirst: true,
 } as const satisfies Partial<Command>;
 
 const readsExpiry = {

@@ -65,7 +65,6 @@ export const hashes = family("hash", [
     complexity: "O(1)",
     summary: "Adds an integer to a hash field, treating a missing field as 0.",
     syntax: "key field increment:integer",
-    repliesFirst: true,
     run: engine.hincrby,
   },
   {
@@ -77,7 +76,6 @@ export const hashes = family("hash", [
     complexity: "O(1)",
     summary: "Adds a floating-point number to a hash field, treating a missing field as 0.",
     syntax: "key field increment:double",
-    repliesFirst: true,
     run: hincrbyfloat,
     shortcut: engine.hincrbyfloat,
   },
@@ -125,7 +123,6 @@ export const hashes = family("hash", [
     summary: "Sets fields of a hash and replies with OK.",
     syntax: PAIRS,
     deprecated: { since: "4.0.0", replacedBy: "`HSET`, which also takes several fields" },
-    repliesFirst: true,
     run: engine.hmset,
   },
   {
@@ -162,7 +159,6 @@ export const hashes = family("hash", [
     summary: "Sets fields of a hash and returns the number of new fields.",
     syntax: PAIRS,
     history: [["4.0.0", "One request can have several pairs of `field` and `value`."]],
-    repliesFirst: true,
     run: engine.hset,
   },
   {
@@ -174,7 +170,6 @@ export const hashes = family("hash", [
     complexity: "O(1)",
     summary: "Sets a hash field unless it already exists.",
     syntax: "key field value",
-    repliesFirst: true,
     run: engine.hsetnx,
   },
   {

@@ -74,7 +74,6 @@ export const lists = family("list", [
     complexity: "O(N+M) to check N keys and pop M elements.",
     syntax: "numkeys key... where(LEFT | RIGHT) [COUNT count]",
     summary: "Pops elements from the first non-empty list of several.",
-    repliesFirst: true,
     run: engine.lmpop,
   },
   {
@@ -87,7 +86,6 @@ export const lists = family("list", [
     syntax: "key [count ^6.2.0]",
     history: [["6.2.0", "`count` pops several elements at once."]],
     summary: "Pops elements from the head of a list.",
-    repliesFirst: true,
     isQuick: false,
     run: engine.lpop,
   },
@@ -113,7 +111,6 @@ export const lists = family("list", [
     syntax: "key element...",
     history: [["2.4.0", "One request can push more than one `element`."]],
     summary: "Pushes elements onto the head of a list, creating the list if needed.",
-    repliesFirst: true,
     run: engine.lpush,
   },
   {
@@ -126,7 +123,6 @@ export const lists = family("list", [
     syntax: "key element...",
     history: [["4.0.0", "One request can push more than one `element`."]],
     summary: "Pushes elements onto the head of an existing list.",
-    repliesFirst: true,
     run: engine.lpushx,
   },
   {
@@ -161,7 +157,6 @@ export const lists = family("list", [
     complexity: "O(N) for a list of N elements. Both ends of the list take O(1).",
     syntax: "key index:integer element",
     summary: "Replaces the list element at an index.",
-    repliesFirst: true,
     run: engine.lset,
   },
   {
@@ -185,7 +180,6 @@ export const lists = family("list", [
     syntax: "key [count ^6.2.0]",
     history: [["6.2.0", "`count` pops several elements at once."]],
     summary: "Pops elements from the tail of a list.",
-    repliesFirst: true,
     isQuick: false,
     run: engine.rpop,
   },
@@ -211,7 +205,6 @@ export const lists = family("list", [
     syntax: "key element...",
     history: [["2.4.0", "One request can push more than one `element`."]],
     summary: "Pushes elements onto the tail of a list, creating the list if needed.",
-    repliesFirst: true,
     run: engine.rpush,
   },
   {
@@ -224,7 +217,6 @@ export const lists = family("list", [
     syntax: "key element...",
     history: [["4.0.0", "One request can push more than one `element`."]],
     summary: "Pushes elements onto the tail of an existing list.",
-    repliesFirst: true,
     run: engine.rpushx,
   },
 ]);

@@ -58,7 +58,6 @@ export const streams = family("stream", [
     complexity: "O(1) per ID.",
     syntax: "key group [condition(KEEPREF | DELREF | ACKED)] IDS ids(numids:integer id...)",
     summary: "Acknowledges pending entries and deletes them from the stream.",
-    repliesFirst: true,
     run: engine.xackdel,
   },
   {
@@ -87,7 +86,6 @@ export const streams = family("stream", [
       POLICIES,
     ],
     summary: "Appends an entry to a stream, creating the stream if needed.",
-    repliesFirst: true,
     run: engine.xadd,
   },
   {
@@ -153,7 +151,6 @@ export const streams = family("stream", [
     complexity: "O(1) per ID, in a stream of any length.",
     syntax: "key [condition(KEEPREF | DELREF | ACKED)] IDS ids(numids:integer id...)",
     summary: "Deletes entries from a stream, with a policy for those that consumer groups still need.",
-    repliesFirst: true,
     run: engine.xdelex,
   },
   {
@@ -175,7 +172,6 @@ export const streams = family("stream", [
           'key group id-selector(id | new-id="$") [MKSTREAM] [ENTRIESREAD entriesread~entries-read:integer]',
         history: [["7.0.0", "`entries_read` sets the group's read counter."]],
         summary: "Creates a consumer group that reads the entries after an ID.",
-        repliesFirst: true,
         run: engine.xgroupcreate,
       },
       {
@@ -209,7 +205,6 @@ export const streams = family("stream", [
         complexity: "O(N) for a group with N pending entries.",
         syntax: "key group",
         summary: "Deletes a consumer group.",
-        repliesFirst: true,
         run: engine.xgroupdestroy,
       },
       {
@@ -231,7 +226,6 @@ export const streams = family("stream", [
         syntax: 'key group id-selector(id | new-id="$") [ENTRIESREAD entriesread~entries-read:integer]',
         history: [["7.0.0", "`entries_read` sets the group's read counter."]],
         summary: "Sets a consumer group's last delivered ID.",
-        repliesFirst: true,
         run: engine.xgroupsetid,
       },
     ],
@@ -427,7 +421,6 @@ export const streams = family("stream", [
     syntax: "key last-id [ENTRIESADDED entries-added:integer ^7.0.0] [MAXDELETEDID max-deleted-id ^7.0.0]",
     history: [["7.0.0", "`entries_added` and `max_deleted_entry_id` set the rest of the stream's metadata."]],
     summary: "Sets a stream's last generated ID.",
-    repliesFirst: true,
     run: engine.xsetid,
   },
   {

@@ -30,7 +30,6 @@ export const sortedSets = family("sorted-set", [
       ["6.2.0", "`GT` only raises an existing score, and `LT` only lowers it."],
     ],
     summary: "Adds members to a sorted set or updates their scores, optionally with conditions.",
-    repliesFirst: true,
     run: engine.zadd,
   },
   {
@@ -88,7 +87,6 @@ export const sortedSets = family("sorted-set", [
     complexity: "O(log(N)) in a sorted set of N members.",
     syntax: "key increment:integer member",
     summary: "Adds a number to a member's score, treating a missing member as 0.",
-    repliesFirst: true,
     run: engine.zincrby,
   },
   {
