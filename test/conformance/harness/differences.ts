@@ -61,6 +61,23 @@ const INTENDED_DIFFERENCES: readonly IntendedDifference[] = [
       ours.bytes[0] === RDB_TYPE_HASH,
   },
   {
+    reason: "a stream without groups and producers is dumped in the older format, which every version reads",
+    matches: (request, { value: theirs }, { value: ours }) =>
+      name(request) === "dump" &&
+      theirs.kind === "bulk" &&
+      ours.kind === "bulk" &&
+      ours.bytes[0] === RDB_TYPE_STREAM_2 &&
+      theirs.bytes
+        .subarray(0, -RDB_PAYLOAD_FOOTER)
+        .equals(
+          Buffer.concat([
+            Buffer.of(RDB_TYPE_STREAM_5),
+            ours.bytes.subarray(1, -RDB_PAYLOAD_FOOTER),
+            NO_PRODUCERS,
+          ]),
+        ),
+  },
+  {
     reason: "a malformed XREAD or XREADGROUP has no keys, but Redis routes it by the arguments after STREAMS",
     matches: (request, theirs, ours) =>
       name(request).startsWith("xread") &&

@@ -25,12 +25,13 @@ const all = (lines: string): Words[] => lines.split(/\s*[\n;]\s*/).map((line) =>
 
 /**
  * Requests that create the keys before each command: strings (one with a TTL), lists, a hash, sets, sorted
- * sets, a HyperLogLog and a stream with a consumer group. Key `q` does not exist.
+ * sets, a HyperLogLog and a stream with a consumer group. The ID in stream `w` is in the future, so its
+ * producers do not expire. Key `q` does not exist.
  */
 const SETUP = all(
-  "SET t v; SET i 5; SET e v EX 100000; RPUSH l a b a; RPUSH m x; HSET h f 1 g x; SADD s a b; SADD d a; SADD n 3 1 2; ZADD z 1 a 2 b; ZADD y 1 a; PFADD p a; XADD x 1-1 f v; XADD x 2-1 f v; XADD x 3-1 f v; XGROUP CREATE x g 0; XREADGROUP GROUP g c COUNT 1 STREAMS x >",
+  "SET t v; SET i 5; SET e v EX 100000; RPUSH l a b a; RPUSH m x; HSET h f 1 g x; SADD s a b; SADD d a; SADD n 3 1 2; ZADD z 1 a 2 b; ZADD y 1 a; PFADD p a; XADD x 1-1 f v; XADD x 2-1 f v; XADD x 3-1 f v; XADD w 4000000000000-0 f v; XGROUP CREATE x g 0; XREADGROUP GROUP g c COUNT 1 STREAMS x >",
 );
-const KEYS = [..."tielmhsdnzypxq"];
+const KEYS = [..."tielmhsdnzypxwq"];
 
 const COMMANDS: Readonly<Record<string, string>> = {
   strings: `SET t v;SET t v NX;SET t v XX;SET q v XX;SET q v NX;SET t v KEEPTTL;SET e v KEEPTTL;SET e v;SET t v GET;SET t v NX GET;SET l v;SET l v GET
@@ -43,7 +44,7 @@ const COMMANDS: Readonly<Record<string, string>> = {
   "field expiry": `HEXPIRE h 100000 FIELDS 1 f;HEXPIRE h 100000 XX FIELDS 1 f;HPEXPIRE h 0 FIELDS 2 f g;HEXPIREAT h 9000000000 FIELDS 1 none;HPEXPIREAT h 1 FIELDS 1 f
     HPERSIST h FIELDS 1 f;HGETEX h EX 100000 FIELDS 1 f;HGETEX h FIELDS 1 f;HGETDEL h FIELDS 1 f;HGETDEL h FIELDS 1 none;HSETEX h EX 100000 FIELDS 1 f 1;HSETEX h FNX FIELDS 1 f 1`,
   "pending entries and producers": `XNACK x g FAIL IDS 1 1-1;XNACK x g FAIL IDS 1 2-1;XACKDEL x g IDS 1 1-1;XACKDEL x g IDS 1 2-1;XDELEX x IDS 1 3-1;XDELEX x ACKED IDS 1 1-1
-    XCFGSET x IDMP-MAXSIZE 5;XCFGSET x IDMP-MAXSIZE 100;XIDMPRECORD x p i 1-1`,
+    XCFGSET x IDMP-MAXSIZE 5;XCFGSET x IDMP-MAXSIZE 100;XIDMPRECORD w p i 4000000000000-0`,
   bitmaps: `SETBIT t 1 1;SETBIT t 1 0;SETBIT t 99 0;SETBIT i 1 0;SETBIT q 0 0;SETBIT l 1 1;BITFIELD t SET u8 0 118;BITFIELD t SET u8 0 0;BITFIELD t GET u8 0;BITFIELD q SET u8 0 0
     BITFIELD q GET u8 0;BITFIELD t INCRBY u8 0 0;BITFIELD t OVERFLOW FAIL SET u1 0 5;BITFIELD l SET u8 0 1;BITOP AND t t t;BITOP NOT q t;BITOP OR t q;BITOP OR q q;BITOP XOR l t i
     BITOP AND q t l;BITOP OR e t`,

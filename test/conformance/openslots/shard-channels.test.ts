@@ -40,17 +40,22 @@ scenario(
   a2: ssubscribe {b}ch
   b- cluster setslot 3300 importing $A
   a- cluster setslot 3300 migrating $B
-  b1: asking
-  b1: ssubscribe {b}ch
   b- cluster setslot 3300 node $B
   a- cluster setslot 3300 node $B
   a1? 1
   a2? 2
   a1: ping
   a: pubsub shardchannels | spublish {b}ch x | ssubscribe {b}ch
+  b1: ssubscribe {b}ch
   b: spublish {b}ch x | pubsub shardchannels
   b1? 1
 `,
+  [
+    {
+      reason: "Redis ends the subscriptions of one client in the order of a hash table",
+      ignored: /(?<=^a2< .*sunsubscribe\\r\\n)\$\d\\r\\n\{b\}ch2?/g,
+    },
+  ],
 );
 
 scenario(

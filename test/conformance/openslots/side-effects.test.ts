@@ -9,6 +9,7 @@ import { useMigrationScenarios, CLOSE, OPEN } from "../harness/open-slots.ts";
 import type { ScriptRunner } from "../harness/script-runner.ts";
 
 const scope = fileScope();
+const PAYLOAD_FOOTER = new RegExp(`(?<!\\r)[${String.fromCharCode(10, 14)}]\\0.{8}(?=\\r\\n)`, "gs");
 const flags = { "repl-ping-replica-period": 3600 };
 const scenario = useMigrationScenarios(scope, { flags });
 
@@ -135,7 +136,10 @@ async function noteStreams(
     ["a", a],
     ["b", b],
   ] as const) {
-    const propagated = (await stream.next()).replaceAll(/\b1\d{12}\b/g, "TIME");
+    // A payload ends with its RDB version, which is 10 in slotmesh and 14 in Redis, and with a checksum.
+    const propagated = (await stream.next())
+      .replaceAll(/\b1\d{12}\b/g, "TIME")
+      .replaceAll(PAYLOAD_FOOTER, "FOOTER");
     runner.record(`replicas of ${name}: ${JSON.stringify(propagated)}`);
   }
 }

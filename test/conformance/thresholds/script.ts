@@ -66,6 +66,7 @@ export const DEFAULTS: Settings = {
   "hash-max-listpack-entries": "128",
   "hash-max-listpack-value": "64",
   "set-max-intset-entries": "512",
+  "set-max-listpack-entries": "128",
   "zset-max-listpack-entries": "128",
   "zset-max-listpack-value": "64",
   "hll-sparse-max-bytes": "3000",

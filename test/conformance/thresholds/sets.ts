@@ -78,7 +78,11 @@ export const sets: ScriptGenerator = {
   name: "a set",
   sizes: [1, 1, 1, ...around(2, 3, 8, 16, 32, 64, 108, 128)],
   rareSizes: [...around(256, 512), 2000],
-  settings: (random) => ({ "set-max-intset-entries": random.pick(ENTRIES) }),
+  // Redis restores a plain set above the intset limit as a hashtable, and slotmesh dumps a listpack as a plain set.
+  settings: (random) => {
+    const entries = random.pick(ENTRIES);
+    return { "set-max-intset-entries": entries, "set-max-listpack-entries": String(Math.min(Number(entries), 128)) };
+  },
   fixture: (random, size, key, other) => {
     const parts = membersOf(random, size);
     const second = random.chance(0.7) ? [...membersOf(random, random.pick([1, 2, 8, 64])), ...(random.chance(0.5) ? [random.pick(parts)] : [])] : [];

@@ -46,7 +46,8 @@ export const streams: ScriptGenerator = {
     xackdel: (random, fixture) => ["XACKDEL", fixture.key, "g", policy(random), "IDS", 1, id(random, fixture)],
     xdelex: (random, fixture) => ["XDELEX", fixture.key, policy(random), "IDS", 1, id(random, fixture)],
     xcfgset: (random, fixture) => ["XCFGSET", fixture.key, "IDMP-MAXSIZE", random.pick([1, 100])],
-    xidmprecord: (random, fixture) => ["XIDMPRECORD", fixture.key, "producer", "message", id(random, fixture)],
+    // A record for an old ID expires in the background, so no message is recorded twice.
+    xidmprecord: (random, fixture) => ["XIDMPRECORD", fixture.key, "producer", random.bytes(8), id(random, fixture)],
     xclaim: (random, fixture) => ["XCLAIM", fixture.key, "g", "bob", 0, ...ids(random, fixture), ...random.pick([[], ["FORCE"], ["JUSTID"]])],
     xautoclaim: (random, fixture) => ["XAUTOCLAIM", fixture.key, "g", "bob", 0, id(random, fixture), "COUNT", random.pick([1, 10, 1000])],
   },

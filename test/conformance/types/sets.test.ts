@@ -21,7 +21,7 @@ examples({
 
 const pair = useServerPair("alone");
 
-test("after SPOP with a count, a set of integers becomes an intset exactly when it does in Redis", async () => {
+test("after SPOP with a count, a set of integers has the same encoding as in Redis", async () => {
   const limits = [0, 3, 8, 512];
   const requests = limits.flatMap((before) =>
     limits.flatMap((after) =>
@@ -43,6 +43,6 @@ test("after SPOP with a count, a set of integers becomes an intset exactly when 
       return replies.filter((_, i) => i % 6 === 5).map(({ raw }) => raw.toString());
     }),
   );
-  expect(new Set(theirs).size).toBe(3); // intset, listpack and deleted
+  expect(new Set(theirs).size).toBe(4); // intset, listpack, hashtable and deleted
   expect(ours).toEqual(theirs!);
 });
