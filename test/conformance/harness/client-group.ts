@@ -132,7 +132,9 @@ export class ClientGroup {
   /** Adds the INFO lines that start with `prefix` to the transcript, without the text that `mask` matches. */
   async recordInfo(prefix: string, mask?: RegExp): Promise<void> {
     const observer = await this.server.connect();
-    const lines = (await observer.text("INFO", "everything")).split("\r\n");
+    // A command has these fields only after a slow call, which a busy machine can cause.
+    const info = (await observer.text("INFO", "everything")).replaceAll(/,slowlog_count=.*/g, "");
+    const lines = info.split("\r\n");
     const text = lines.filter((line) => line.startsWith(prefix)).join(" ");
     this.#recorded.push(mask === undefined ? text : text.replace(mask, ""));
     observer.close();

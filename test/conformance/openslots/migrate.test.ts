@@ -164,7 +164,7 @@ async function counters(cluster: MigrationCluster): Promise<string> {
   return text
     .split("\r\n")
     .filter((line) => counted.test(line))
-    .map((line) => line.replace(/usec=\d+,usec_per_call=[\d.]+,/, ""))
+    .map((line) => line.replaceAll(/usec=\d+,usec_per_call=[\d.]+,|,slowlog_count=.*/g, ""))
     .toSorted()
     .join("\n");
 }

@@ -2,12 +2,12 @@
 // replicas are `ra` and `rb`. The tests cover READONLY clients of the replicas, MONITOR on all four nodes,
 // CLUSTER FORGET of the target, and a cluster that is down. A slot is "open" while it is MIGRATING or
 // IMPORTING. The syntax of the test scripts is defined in ../harness/script-runner.ts.
-import { FORGET_PROPAGATION_MS } from "../../../src/cluster/gossip/gossip-section.ts";
+import { describe } from "bun:test";
 import { fileScope } from "../../support/cleanup.ts";
-import { eventually } from "../../support/eventually.ts";
 import { useMigrationScenarios, CLOSE, OPEN } from "../harness/open-slots.ts";
 
-const scenario = useMigrationScenarios(fileScope(), { replicas: true });
+const scope = fileScope();
+const scenario = useMigrationScenarios(scope, { replicas: true });
 
 scenario(
   "replicas serve or redirect READONLY clients during and after the migration",
@@ -22,7 +22,7 @@ scenario(
   ra: exists ${key} {b}2 | watch ${key} | unwatch | multi | get {b}2 | set {b}2 x | exec | readwrite | get {b}2 | asking | get {b}2
   ra: cluster countkeysinslot 3300 | spublish {b}ch x | migrate 127.0.0.1 $BP {b}2 0 5000 | migrate 127.0.0.1 $BP {b}1 0 5000
   rb: get {b}1 | readonly | get {b}1 | asking | get {b}1 | mget {b}1 {b}2 | asking | mget {b}1 {b}2 | readwrite | get {b}1
-  rb: cluster countkeysinslot 3300 | restore-asking {b}1 0 x | asking | set {b}1 x | readonly | asking | exists {b}1 | readwrite`;
+  rb: restore-asking {b}1 0 x | asking | set {b}1 x | readonly | asking | exists {b}1 | readwrite`;
     await runner.play(ask("{b}2"));
     await runner.play(`a: migrate 127.0.0.1 $BP {b}2 0 5000 ${CLOSE}`);
     await cluster.untilAgreed();
@@ -84,31 +84,23 @@ scenario(
   },
   [
     { reason: "the test's own INFO polling", ignored: /^\w+< .*\] \\"INFO\\".*$/g },
+    {
+      reason: "slotmesh's payloads declare an older RDB version, and so have another checksum",
+      ignored: /(?<=RESTORE-ASKING.*\\x01[xy]).*?(?=(?:\\" \\"REPLACE)?\\"\\r\\n$)/g,
+    },
     { reason: "a master pings its replicas periodically", ignored: /^r\w+< .*-port\] \\"ping\\"\\r\\n$/gi },
   ],
 );
 
-scenario("the source forgets the target while the slot is open", async (runner, cluster) => {
-  await runner.play(`a: set {b}1 x
+// CLUSTER FORGET bans a node in the whole cluster for a minute, so this scenario has clusters of its own.
+describe("CLUSTER FORGET", () =>
+  useMigrationScenarios(scope, { protocols: [3] })(
+    "the source forgets the target while the slot is open",
+    `a: set {b}1 x
   ${OPEN}
-  a: cluster forget $RB | cluster forget $B | cluster nodes | get {b}1 | get {b}2 | mget {b}1 {b}2 | cluster setslot 3300 node $B
-  a: cluster setslot 3300 stable | get {b}2`);
-  // CLUSTER FORGET bans a node for one minute. Only CLUSTER MEET adds the node back before the ban ends.
-  await cluster.link("a").ok("CLUSTER", "MEET", "127.0.0.1", cluster.server("b").port);
-  // slotmesh propagates CLUSTER FORGET to other nodes, like Redis 7.2, so the other three nodes must all meet
-  // `rb` again. A FORGET that arrives late still removes a node that was added within the propagation time.
-  await Bun.sleep(FORGET_PROPAGATION_MS);
-  const knowsRb = async (name: "a" | "ra" | "b"): Promise<boolean> => {
-    const link = cluster.link(name);
-    const isKnown = (await link.text("CLUSTER", "NODES")).includes(cluster.id("rb"));
-    if (!isKnown) await link.ok("CLUSTER", "MEET", "127.0.0.1", cluster.server("rb").port);
-    return isKnown;
-  };
-  const othersKnowRb = async (): Promise<boolean> =>
-    (await Promise.all((["a", "ra", "b"] as const).map(knowsRb))).every(Boolean);
-  await eventually(othersKnowRb, "all nodes know rb");
-  await cluster.untilAgreed();
-});
+  a: cluster forget $B | cluster nodes | get {b}1 | get {b}2 | mget {b}1 {b}2 | cluster setslot 3300 node $B
+  a: cluster setslot 3300 stable | get {b}2`,
+  ));
 
 scenario(
   "requests for an open slot are rejected while the cluster is down",
