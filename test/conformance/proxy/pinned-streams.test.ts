@@ -58,10 +58,10 @@ for (const [index, [name, generate]] of Object.entries(STREAMS).entries())
       seeded(async (random) => {
         const pair = { theirs: await redis.connect({ protocol }), ours: await subject.connect({ protocol }) };
         const master = await subject.connectDirectly({ protocol });
-        /** The streams change encoding limits, which an operator does on the node. */
+        /** The streams change encoding limits and inspect values, which an operator does on the node. */
         const withDirectConfig = (step: Step): Step => {
           const title = isProbe(step) ? step.name : step.args.join(" ");
-          if (!/^(CONFIG|PFSELFTEST)/i.test(title)) return step;
+          if (!/^((FLUSHALL, )?CONFIG|DEBUG|PFSELFTEST)/i.test(title)) return step;
           return {
             name: title,
             find: async (client) => {

@@ -77,6 +77,18 @@ const scripts = [
 const withoutTimes = (propagated: string): string =>
   propagated.replace(/PXAT\r\n\$13\r\n1\d{12}/g, "PXAT\r\n$13\r\n(soon)");
 
+/**
+ * Rewrites two forms of Redis's stream to the equivalent forms of Redis 7.0, which slotmesh sends. A transaction's
+ * first SELECT precedes MULTI, and HINCRBYFLOAT of a field that does not expire is sent as HSET.
+ */
+const inPortableForm = (propagated: string): string =>
+  propagated
+    .replaceAll(/(\*1\r\n\$5\r\nMULTI\r\n)(\*2\r\n\$6\r\nSELECT\r\n\$1\r\n\d\r\n)/g, "$2$1")
+    .replace(
+      "*7\r\n$6\r\nHSETEX\r\n$1\r\nh\r\n$7\r\nKEEPTTL\r\n$6\r\nFIELDS\r\n$1\r\n1\r\n",
+      "*4\r\n$$4\r\nHSET\r\n$$1\r\nh\r\n",
+    );
+
 test.each(scripts)("%s", async (script) => {
   const propagated: string[] = [];
   for (const { client, next } of listeners) {
@@ -89,6 +101,7 @@ test.each(scripts)("%s", async (script) => {
     await client.must("FLUSHALL");
     await next();
   }
+  propagated[0] = inPortableForm(propagated[0]!);
   // RANDOMKEY deletes expired keys in random order.
   const [expected, found] = propagated.map((text) =>
     script.endsWith("RANDOMKEY") ? text.split("\r\n").toSorted() : text.split("\r\n"),
