@@ -88,6 +88,10 @@ scenario(
       reason: "slotmesh's payloads declare an older RDB version, and so have another checksum",
       ignored: /(?<=RESTORE-ASKING.*\\x01[xy]).*?(?=(?:\\" \\"REPLACE)?\\"\\r\\n$)/g,
     },
+    {
+      reason: "MIGRATE sends SELECT only if its cached connection has expired",
+      ignored: /^b9< .*\\"SELECT\\".*$/g,
+    },
     { reason: "a master pings its replicas periodically", ignored: /^r\w+< .*-port\] \\"ping\\"\\r\\n$/gi },
   ],
 );
