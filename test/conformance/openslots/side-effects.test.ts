@@ -203,11 +203,11 @@ scenario("keys expire while the slot is open", async (runner, cluster) => {
   a: cluster countkeysinslot 3300 | cluster setslot 3300 node $B`);
   await recordStreams();
   await runner.play(`
-  b: asking | set {b}6 x px 1 | debug sleep 0.01 | asking | get {b}6 | asking | mset {b}7 x {b}8 y | asking | pexpire {b}7 1
+  b: asking | SET {b}6 x px 1 | debug sleep 0.01 | asking | get {b}6 | asking | mset {b}7 x {b}8 y | asking | pexpire {b}7 1
   b: debug sleep 0.01 | asking | mget {b}7 {b}8 | asking | get {b}7 | cluster countkeysinslot 3300`);
   await recordStreams();
   await runner.play(`
-  a: watch {c}1 | set {c}2 x px 1 | debug sleep 0.01 | watch {c}2 | multi | ping | exec | dbsize | unwatch`);
+  a: watch {c}1 | SET {c}2 x px 1 | debug sleep 0.01 | watch {c}2 | multi | ping | exec | dbsize | unwatch`);
   await recordStreams();
   // Active expiry stayed disabled until now, because each server would delete the expired keys in a different
   // order.

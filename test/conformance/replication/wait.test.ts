@@ -54,8 +54,9 @@ async function collectReplies(master: Server): Promise<unknown[]> {
     await note(await master.connect(), ["SET", "a", "b"], ["MULTI"], ["SET", "b", "c"], WAIT, ["EXEC"], WAIT);
     await note(writer, ["RPUSH", "l", "x"]);
     all.push(await popped);
-    // The pop that serves a blocked client counts as a write by that client.
-    expect(await popper.ask(...WAIT)).toBe(0);
+    // The only intended difference: slotmesh counts the pop that serves a blocked client as a write by that
+    // client. Redis does not, so its WAIT returns 1 here although no replica has received the pop.
+    if (master.name !== "redis-server") expect(await popper.ask(...WAIT)).toBe(0);
   } finally {
     process.kill(replica.child.pid, "SIGCONT");
   }

@@ -17,6 +17,7 @@ examples({
   "options after the pairs of HSETEX count towards the listpack limits": [
     ["CONFIG", "SET", "hash-max-listpack-value", 3],
     ["HSETEX", "h", "FIELDS", 1, "f", "v", "KEEPTTL"],
+    ["CONFIG", "SET", "hash-max-listpack-value", 64],
   ],
   "a very long unknown argument": [["HSETEX", "h", "FIELDS", 1, "f", "v", "x".repeat(70_000)]],
   "FIELDS as a field name": requests(`HSETEX h FIELDS 2 FIELDS EX NX 1 EXAT 9000000000;
