@@ -3,13 +3,8 @@
 // this node opened it. A "heartbeat" is a PING, PONG or MEET.
 import { byteText } from "../base/byte-text.ts";
 import { type Body, type BusMessage, type Header, type InterestBody, type LinkId } from "./bus/message.ts";
-import {
-  isSlotmeshMessage,
-  KINDS,
-  type ModuleMessage,
-  parseInSyncList,
-  parseShardQuorum,
-} from "./failover/write-acks/messages.ts";
+import { isSlotmeshMessage, KINDS, type ModuleMessage } from "./bus/own-messages.ts";
+import { parseInSyncList, parseShardQuorum } from "./failover/write-acks/messages.ts";
 import { handleInterest } from "./bus/pubsub.ts";
 import { applyClaims, applyHeader, handleUpdate, updateAddress, updateOtherPort } from "./claims.ts";
 import { driveAbort } from "./failover-abort.ts";

@@ -2,7 +2,7 @@
 // combination of faults.
 import { hasSlot, slotRanges, slotsIn } from "../../src/base/slot-bitmap.ts";
 import type { BusMessage, NodeId } from "../../src/cluster/bus/message.ts";
-import { isSlotmeshMessage, KINDS } from "../../src/cluster/failover/write-acks/messages.ts";
+import { isSlotmeshMessage, KINDS } from "../../src/cluster/bus/own-messages.ts";
 import { mayBeReplaced } from "../../src/cluster/claims.ts";
 import { isReplica } from "../../src/cluster/node.ts";
 import { parseNodesConf } from "../../src/cluster/nodes-conf.ts";

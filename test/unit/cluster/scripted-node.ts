@@ -2,7 +2,7 @@
 // any single decision.
 import { byteText, bytesOf } from "../../../src/base/byte-text.ts";
 import type { Body, GossipEntry, Header } from "../../../src/cluster/bus/message.ts";
-import { KINDS } from "../../../src/cluster/failover/write-acks/messages.ts";
+import { KINDS } from "../../../src/cluster/bus/own-messages.ts";
 import type { ClusterEffect } from "../../../src/cluster/events.ts";
 import { hasFailed, isSuspected } from "../../../src/cluster/node.ts";
 import type { ClusterOptions } from "../../../src/cluster/options.ts";
