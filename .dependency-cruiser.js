@@ -57,13 +57,7 @@ export default {
       { path: "^assembly/modules/sample/" },
     ),
     forbid("page-runs-in-browser", { pathNot: "^src/dashboard/page/" }, { path: "^src/dashboard/page/" }),
-    // $1 is the importer's folder.
-    forbid("cycle-across-folders", { path: "^(src.*)/[^/]+$" }, { circular: true, pathNot: "^$1/[^/]+$" }),
-    forbid(
-      "import-cycle",
-      { path: "^src/(admin|cli|client|copy|embed|local-cluster|dashboard|proxy)/" },
-      { circular: true },
-    ),
+    forbid("import-cycle", {}, { circular: true }),
     forbid("unresolved-import", {}, { couldNotResolve: true, path: "^\\." }),
   ],
   options: { parser: "swc", doNotFollow: { path: "^(node_modules|build)/" }, skipAnalysisNotInRules: true },

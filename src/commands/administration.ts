@@ -3,7 +3,7 @@
 import type { User } from "../acl/users.ts";
 import type { HeapShape } from "../engine/shapes.ts";
 import type { Reply } from "../resp/reply.ts";
-import type { Client } from "./context.ts";
+import type { Client } from "./client.ts";
 
 export interface Clients {
   readonly count: number;

@@ -8,39 +8,8 @@ import type { TypeCode } from "../engine/keyspace/value-types.ts";
 import { COUNT_NOT_POSITIVE, NOT_A_TIME, NUMKEYS_NOT_POSITIVE, SYNTAX, WRONG_TYPE } from "../resp/errors.ts";
 import type { Reply } from "../resp/reply.ts";
 import { checkedTimeoutMs, INT64_LIMIT } from "./arguments.ts";
-import type { Client, Context } from "./context.ts";
+import type { Context, Handler, WaitCondition } from "./context.ts";
 import { ceilOfProduct, parseLongDouble } from "./longdouble.ts";
-import type { Handler } from "./row.ts";
-
-/** The condition that a blocked client waits for, and how to serve the client. */
-export interface WaitCondition {
-  readonly type: TypeCode;
-  /**
-   * Serves the client from `key`, which contains a value of `type`, and writes the reply. May throw a
-   * ReplyError.
-   */
-  take(ctx: Context, key: Uint8Array, reply: Reply): void;
-  /**
-   * Returns true if `key`, which contains a value of `type`, has data for this client. If omitted, any such
-   * key does.
-   */
-  has?(ctx: Context, key: Uint8Array): boolean;
-  /** True if `take` also runs, to throw its error, when a key no longer contains a value of `type`. */
-  readonly endsOnDeletion?: boolean;
-  /** True if `has` can become true without a write, so that it must be polled. */
-  readonly dependsOnTime?: boolean;
-  /** True if `has` can become true when an existing list grows. */
-  readonly dependsOnGrowth?: boolean;
-  /** Writes the reply after a timeout, with the client's database selected. Default: a null array. */
-  timedOut?(reply: Reply): void;
-  /** The destination key, for commands such as BLMOVE. */
-  readonly target?: Uint8Array;
-}
-
-export interface Blocking {
-  /** Blocks the client until one of the keys can serve it. On timeout the client receives a null reply. */
-  wait(client: Client, keys: readonly Uint8Array[], condition: WaitCondition, timeoutMs: number): void;
-}
 
 /** The last timeout that needed the slow arithmetic of long doubles. A worker repeats its timeout. */
 let lastTimeout = { text: "0", ms: 0n };

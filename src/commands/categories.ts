@@ -1,6 +1,6 @@
 // Computes a command's ACL categories from its group, its flags and the explicit additions and removals in
 // its table entry.
-import type { AclCategory, Command, Group } from "./row.ts";
+import type { AclCategory, CommandSpec, Group } from "./row.ts";
 import { aclCategories } from "./row.ts";
 import type { Row } from "./table.ts";
 
@@ -49,7 +49,7 @@ export function categorySetOf({ command, group }: Row): ReadonlySet<AclCategory>
   return implied;
 }
 
-function flagCategories({ flags }: Command, group: Group): AclCategory[] {
+function flagCategories({ flags }: CommandSpec, group: Group): AclCategory[] {
   const categories: AclCategory[] = [];
   // Redis's modules declare their categories, so their commands are in @fast or @slow only if the row adds that.
   if (!flags.includes("module")) categories.push(flags.includes("fast") ? "fast" : "slow");

@@ -2,7 +2,7 @@
 // They are implemented in src/server, which handlers never import. "The engine" is the WebAssembly module
 // that stores the keyspace.
 import type { DenialLog } from "../acl/denial-log.ts";
-import type { User, Users } from "../acl/users.ts";
+import type { Users } from "../acl/users.ts";
 import type { LinkId } from "../cluster/bus/message.ts";
 import type { Answer, ClusterRequest } from "../cluster/requests/request.ts";
 import type { ClusterState } from "../cluster/state.ts";
@@ -10,24 +10,24 @@ import type { Args } from "../engine/args.ts";
 import type { EngineCommand } from "../engine/exports.ts";
 import type { Word } from "../engine/inner.ts";
 import type { Keys } from "../engine/keys.ts";
+import type { TypeCode } from "../engine/keyspace/value-types.ts";
 import type { Rdb } from "../engine/rdb.ts";
 import type { SplitRecord } from "../migration/split-records.ts";
-import type { PsyncRequest } from "../replication/psync.ts";
-import type { LinkState } from "../replication/replica.ts";
 import type { Reply, Slice } from "../resp/reply.ts";
-import type { Sharding } from "../resp/sharded-connection.ts";
-import type { AliasCommand } from "../search/aliases.ts";
-import type { Blocking } from "./blocking.ts";
-import type { Migration, Restores, SlotMigrations } from "./migration.ts";
+import type { Catalogue } from "../scripting/functions/catalogue.ts";
+import type { LibraryFunction } from "../scripting/functions/library.ts";
 import type { Administration, SlotStats } from "./administration.ts";
-import type { HotKeys } from "./hot-keys.ts";
-import type { PermissionCheck } from "./permissions.ts";
+import type { Client } from "./client.ts";
 import type { Databases, DatabaseScope } from "./databases.ts";
-import type { Scripting, Functions } from "./scripts.ts";
-import type { TimeSeries } from "./time-series.ts";
+import type { HotKeys } from "./hot-keys.ts";
+import type { Migration, Restores, SlotMigrations } from "./migration.ts";
+import type { PermissionCheck } from "./permissions.ts";
+import type { Replication } from "./replication.ts";
+import type { Search } from "./search-indexes.ts";
+import type { PubSub } from "./subscriptions.ts";
 import type { CommandTable } from "./table.ts";
-import type { PubSub, Subscriptions } from "./subscriptions.ts";
-import type { TrackingState, Tracking } from "./tracking.ts";
+import type { TimeSeries } from "./time-series.ts";
+import type { Tracking } from "./tracking.ts";
 
 export interface Context {
   /** Unix time in milliseconds. It does not advance while a request runs. */
@@ -87,149 +87,6 @@ export interface Context {
   countAsExpired(): void;
   /** Makes the slow log and MONITOR show `(redacted)` instead of this argument. */
   redact(index: number): void;
-}
-
-/** The client type, as used by the TYPE filter of CLIENT KILL and CLIENT LIST. */
-export type ClientKind = "normal" | "master" | "replica" | "pubsub";
-
-/** Sizes of a client's input and output buffers, for CLIENT LIST. */
-export interface ClientBuffers {
-  /**
-   * Undecoded input at the start of the client's last request (`qbuf`), and the free space in its input
-   * buffer (`qbuf-free`).
-   */
-  readonly inputBytes: number;
-  readonly inputFreeBytes: number;
-  /**
-   * Total size of the current request's arguments, whether it is running, waiting or incomplete (`argv-mem`).
-   */
-  readonly argumentBytes: number;
-  /** Capacity of the reply buffer, which all clients share (`rbs`). */
-  readonly replyCapacityBytes: number;
-  /** This client's recent peak usage of the reply buffer (`rbp`), and its current usage (`obl`). */
-  readonly replyPeakBytes: number;
-  readonly replyBytes: number;
-  /** Replies queued because the socket has not accepted them yet (`oll` and `omem`). */
-  readonly queuedBlocks: number;
-  readonly queuedBytes: number;
-}
-
-/** A client's totals since it connected, for CLIENT LIST. */
-export interface ClientTraffic {
-  inputBytes: number;
-  outputBytes: number;
-  /** Chunks read from the socket. */
-  reads: number;
-  /** Decoded requests, and the batches in which they ran. */
-  requests: number;
-  batches: number;
-  /** Executed commands, including those of transactions and scripts. */
-  commands: number;
-}
-
-/** A client connection, as seen by command handlers. */
-export interface Client {
-  readonly id: number;
-  name: string;
-  /** See resp/tool-name.ts. It outlasts a later name, such as that of a read-only token. */
-  toolName?: string;
-  /** Defined if the client regards this node as one shard of a database. */
-  sharding?: Sharding | undefined;
-  /** The client library's name and version from CLIENT SETINFO. Empty if not set. */
-  libraryName: string;
-  libraryVersion: string;
-  database: number;
-  protocol: 2 | 3;
-  readonly user: User;
-  /** Like `user.canAccessDatabase`, but on a proxy's connection, the user of the proxy's client must allow it too. */
-  canAccessDatabase(database: number): boolean;
-  /** False while the client's requests are rejected with NOAUTH. */
-  readonly authenticated: boolean;
-  /** Restores the user and the authentication state of a new connection. */
-  resetUser(): void;
-  /** The remote and local addresses as `ip:port`. */
-  readonly address: string;
-  readonly localAddress: string;
-  /** True for a Unix socket connection. Both addresses are then the socket path with port 0. */
-  readonly isUnixSocket: boolean;
-  readonly isTls: boolean;
-  readonly kind: ClientKind;
-  /** Times of `Context.steadyMs`. */
-  readonly createdAtMs: number;
-  readonly lastActiveAtMs: number;
-  /**
-   * Command table id of the most recent command, which may be the running command or a rejected command. -1
-   * if the client has sent no command, or the last command was unknown.
-   */
-  readonly lastCommand: number;
-  /** True while the client is blocked or paused. */
-  readonly isWaiting: boolean;
-  /** True while a command such as BLPOP or WAIT has begun, and has not replied. */
-  readonly isBlocked: boolean;
-  readonly isFinishing: boolean;
-  readonly buffers: ClientBuffers;
-  readonly traffic: Readonly<ClientTraffic>;
-  /** True if the server is reading from the socket, false while reading is paused. */
-  readonly isReading: boolean;
-  /** The socket's file descriptor, or -1 if the runtime does not expose it. */
-  readonly descriptor: number;
-  /** Total memory used by this client, including its queued transaction. */
-  readonly memoryBytes: number;
-  /**
-   * The CLIENT REPLY mode. `skip` suppresses the current reply and then becomes `skipping`, which suppresses
-   * the next reply.
-   */
-  replyMode: "on" | "off" | "skip" | "skipping";
-  /** The number of commands queued for EXEC (-1 outside MULTI), and the memory that they use. */
-  readonly queuedCount: number;
-  readonly queuedBytes: number;
-  readonly watchedCount: number;
-  /** True if a watched key has changed. */
-  readonly isDirty: boolean;
-  /** True if the current command was called by a script. */
-  readonly isInScript: boolean;
-  /** True for a command of a script or of EXEC. */
-  readonly isExecuting: boolean;
-  /** The result of the running script's first TIME, which later calls repeat until the script is busy. */
-  scriptTimeUs: number | undefined;
-  /**
-   * True if the current request must not block, because it is part of a transaction or of the replication
-   * stream.
-   */
-  readonly cannotBlock: boolean;
-  /** True after CLIENT NO-EVICT ON. */
-  isNoEvict: boolean;
-  /** True if `maxmemory-clients` may evict this client. */
-  readonly isEvictable: boolean;
-  /** True after CLIENT NO-TOUCH ON: the client's commands do not update the LRU or LFU data of keys. */
-  isNoTouch: boolean;
-  /** The CLIENT TRACKING state, or undefined if tracking is off. */
-  tracking: TrackingState | undefined;
-  /** The Pub/Sub subscriptions, or undefined if there are none. */
-  readonly subscriptions: Subscriptions | undefined;
-  /** True after MONITOR. */
-  isMonitor: boolean;
-  /** True after READONLY: a cluster replica may serve this client's reads. */
-  readsReplica: boolean;
-  /** True after CLUSTER RECOVER FILL: the client may use unfilled slots, and its writes need no replica. */
-  fillsSlots: boolean;
-  /** The pinned database that the connection is bound to, or 0. */
-  boundDatabase: number;
-  /** True after CLIENT CAPA REDIRECT: a standalone replica redirects this client to its master. */
-  followsRedirects: boolean;
-  /** True after ASKING: the next request may access a slot that is being imported. */
-  asking: boolean;
-  /**
-   * Receives the argument of each ECHO from this client. A master embeds internal messages ("control
-   * records"), such as the state of a slot migration, as ECHO commands in its replication stream and its AOF.
-   * This callback is set on the internal clients that replay those commands, and is undefined for ordinary
-   * clients.
-   */
-  readonly onControlRecord?: ((text: string) => void) | undefined;
-  /** Closes the connection after the pending replies have been sent. */
-  finish(): void;
-  /** Closes the connection immediately and logs `reason`. */
-  close(reason: string): void;
 }
 
 /** The proxy's connections to a pinned database (resp/bound-connection.ts). The methods throw ReplyError. */
@@ -341,144 +198,6 @@ export interface ClusterApi {
   dropMessages(type: number): void;
 }
 
-/** The data for the ROLE reply. */
-export type Role =
-  | {
-      readonly name: "master";
-      readonly offset: number;
-      readonly replicas: readonly { readonly ip: string; readonly port: number; readonly offset: number }[];
-    }
-  | {
-      readonly name: "slave";
-      readonly host: string;
-      readonly port: number;
-      readonly state: LinkState;
-      readonly offset: number;
-    };
-
-/** A REPLCONF setting that a replica sends before it requests a sync. */
-export type ReplicaSetting =
-  | { readonly type: "port"; readonly port: number }
-  | { readonly type: "address"; readonly address: string }
-  | { readonly type: "capability"; readonly name: string }
-  /** REPLCONF VERSION, which Valkey sends since 8.0. */
-  | { readonly type: "version"; readonly major: number }
-  /** REPLCONF RDB-ONLY: the replica wants the RDB but no command stream after it. */
-  | { readonly type: "rdbOnly"; readonly on: boolean }
-  /** REPLCONF RDB-FILTER-ONLY: the replica wants an RDB without keys. */
-  | { readonly type: "withoutKeys"; readonly on: boolean };
-
-export interface FailoverRequest {
-  /** The replica to promote. If undefined, the first replica that catches up is promoted. */
-  readonly target: { readonly host: string; readonly port: number } | undefined;
-  /** True to promote the target when the timeout expires, even if it has not caught up. */
-  readonly isForced: boolean;
-  /** 0 means no timeout. */
-  readonly timeoutMs: number;
-}
-
-/** Replication, on both the master side and the replica side. */
-export interface Replication {
-  readonly role: Role;
-  /** Returns the error message if the client cannot start a sync now, otherwise undefined. */
-  refusal(client: Client): string | undefined;
-  readonly transitions: {
-    /** Starts replicating from the given master. Returns false if this server already replicates from it. */
-    becomeReplica(host: string, port: number): boolean;
-    becomeMaster(): void;
-  };
-  /** FAILOVER. The methods throw a ReplyError if the server's state does not allow them. */
-  readonly failover: {
-    readonly isRunning: boolean;
-    /** Starts a coordinated failover, which promotes a replica once it has caught up. */
-    begin(request: FailoverRequest): void;
-    abort(): void;
-    /** Handles PSYNC FAILOVER by promoting this replica, provided that `replId` is its replication ID. */
-    takeOver(replId: string): void;
-  };
-  readonly master: {
-    /** Returns true if the client is one of this server's replicas. */
-    isReplica(client: Client): boolean;
-    /** True if a connected replica may not read every RDB version. */
-    readonly hasForeignReplica: boolean;
-    /** The newest RDB version of a stream that every connected replica reads. */
-    readonly streamRdbVersion: number;
-    applySetting(client: Client, setting: ReplicaSetting): void;
-    /** Returns the reply to REPLCONF CHALLENGE. */
-    challenge(client: Client): string;
-    /** Handles REPLCONF PROOF, which has no reply. */
-    handleProof(client: Client, proof: string): void;
-    /** Starts the client's sync. `request` is undefined for SYNC, which gets no status line before the RDB. */
-    attach(client: Client, request: PsyncRequest | undefined, reply: Reply): void;
-    /** Handles REPLCONF ACK. A replica may add the offset that it has fsynced, and the keys that it has yet to index. */
-    handleAck(client: Client, offset: number, syncedOffset?: number, importWork?: number): void;
-  };
-  /** REPLCONF WRITE-HOLD. */
-  readonly writeHold: {
-    /**
-     * Postpones writes until the client sends PSYNC or disconnects, or the lease expires. Returns the node's line
-     * of CLUSTER NODES. Throws a ReplyError if no hold can begin now.
-     */
-    begin(client: Client, leaseMs: number): string;
-    release(client: Client): void;
-  };
-  /** Handles REPLCONF GETACK, which is ignored unless the client is the master. */
-  readonly replica: { handleGetAck(client: Client): void };
-  readonly waiters: {
-    /**
-     * Implements WAIT. Replies with the number of replicas that have acknowledged the client's writes, once
-     * that number reaches `count` or the timeout expires. A timeout of 0 means none.
-     */
-    wait(client: Client, count: number, timeoutMs: number, reply: Reply): void;
-    /**
-     * Implements WAITAOF. Like `wait`, but waits until the writes are fsynced to the replicas' AOFs and, if
-     * `local` is true, to this server's AOF. Throws a ReplyError if `local` is true and the AOF is disabled.
-     */
-    waitForAof(client: Client, local: boolean, count: number, timeoutMs: number, reply: Reply): void;
-    /** Implements WAITBUCKET. Replies 1 once the bucket has all earlier writes, or 0 after the timeout. */
-    waitForBucket(client: Client, timeoutMs: number, reply: Reply): void;
-  };
-}
-
-/** Replies, blocks the client until it can reply, or throws a ReplyError. `words` are the request's arguments. */
-type SearchHandler = (client: Client, words: readonly string[], reply: Reply) => void;
-
-export type ExplainCommand = "ft.explain" | "ft.explaincli";
-
-/** The commands that FT.PROFILE can wrap. */
-export type QueryKind = "search" | "aggregate" | "hybrid";
-
-/** The search indexes. All texts are byte strings. */
-export interface Search {
-  readonly queries: SearchQueries;
-  readonly alter: SearchHandler;
-  alias(client: Client, command: AliasCommand, words: readonly string[], reply: Reply): void;
-  readonly updateSynonyms: SearchHandler;
-  describe(client: Client, command: "ft.aliaslist" | "ft.syndump", name: string, reply: Reply): void;
-  readonly create: SearchHandler;
-  readonly drop: SearchHandler;
-  /** Throws a ReplyError unless the selected database has an index or an alias of that name. */
-  requireIndex(client: Client, name: string): void;
-  readonly info: SearchHandler;
-  /** REPLCONF SEARCH, the request of another node of the cluster. */
-  readonly serve: SearchHandler;
-  /** Returns the indexes that the client sees. @param isOwn true to exclude those of another database */
-  names(client: Client, isOwn: boolean): { readonly database: number; readonly names: readonly string[] };
-  /** Returns the words of the index's definition, or undefined if the client may neither describe nor drop it. */
-  definitionFor(client: Client, database: number, name: string): readonly string[] | undefined;
-}
-
-/** The search commands that take a query, or read its results. */
-export interface SearchQueries {
-  readonly search: SearchHandler;
-  readonly tagValues: SearchHandler;
-  aggregate(client: Client, kind: "aggregate" | "hybrid", words: readonly string[], reply: Reply): void;
-  /** `words` are the arguments of the wrapped command. */
-  profile(client: Client, kind: QueryKind, isLimited: boolean, words: readonly string[], reply: Reply): void;
-  readonly cursor: SearchHandler;
-  explain(client: Client, command: ExplainCommand, words: readonly string[], reply: Reply): void;
-}
-
 /** Transaction state of clients: queued commands and watched keys. */
 export interface Transactions {
   /** Starts a transaction. The client's following commands are queued until EXEC. */
@@ -489,4 +208,108 @@ export interface Transactions {
   watch(client: Client, args: Args, index: number): void;
   /** Unwatches all keys and clears the client's dirty flag. */
   unwatch(client: Client): void;
+}
+
+/**
+ * A command implemented in TypeScript. It reads `args` and appends one reply. If it throws a ReplyError, it
+ * must do so before its first write.
+ */
+export type Handler = (ctx: Context, args: Args, reply: Reply) => void;
+
+/** The condition that a blocked client waits for, and how to serve the client. */
+export interface WaitCondition {
+  readonly type: TypeCode;
+  /**
+   * Serves the client from `key`, which contains a value of `type`, and writes the reply. May throw a
+   * ReplyError.
+   */
+  take(ctx: Context, key: Uint8Array, reply: Reply): void;
+  /**
+   * Returns true if `key`, which contains a value of `type`, has data for this client. If omitted, any such
+   * key does.
+   */
+  has?(ctx: Context, key: Uint8Array): boolean;
+  /** True if `take` also runs, to throw its error, when a key no longer contains a value of `type`. */
+  readonly endsOnDeletion?: boolean;
+  /** True if `has` can become true without a write, so that it must be polled. */
+  readonly dependsOnTime?: boolean;
+  /** True if `has` can become true when an existing list grows. */
+  readonly dependsOnGrowth?: boolean;
+  /** Writes the reply after a timeout, with the client's database selected. Default: a null array. */
+  timedOut?(reply: Reply): void;
+  /** The destination key, for commands such as BLMOVE. */
+  readonly target?: Uint8Array;
+}
+
+export interface Blocking {
+  /** Blocks the client until one of the keys can serve it. On timeout the client receives a null reply. */
+  wait(client: Client, keys: readonly Uint8Array[], condition: WaitCondition, timeoutMs: number): void;
+}
+
+/** The properties that distinguish EVAL, EVALSHA, EVAL_RO and EVALSHA_RO. */
+export interface ScriptForm {
+  /** True if the script is identified by its SHA-1 digest. */
+  readonly byDigest: boolean;
+  /** True if the script must not write. */
+  readonly isReadOnly: boolean;
+}
+
+/** The server's Lua interpreter and script cache. */
+export interface Scripting {
+  /** True if scripts may also call commands flagged `noscript` (DEBUG SET-DISABLE-DENY-SCRIPTS). */
+  allowsAll: boolean;
+  /**
+   * Runs the script of the current request and writes its reply.
+   * @param keyCount the number of KEYS, which start at argument 3 and are followed by ARGV
+   */
+  run(ctx: Context, form: ScriptForm, keyCount: number): void;
+  /** Compiles and caches the script in an argument, and returns its digest. Throws a ReplyError if it does not compile. */
+  loadArgument(index: number): string;
+  find(digest: Uint8Array): { readonly code: Uint8Array } | undefined;
+  flush(): void;
+  /** Stops the running script. Throws a ReplyError if none is running or it cannot be killed. */
+  kill(): void;
+  /**
+   * Calls `send` now, or at the end of a running script that has written. Such a script may be suspended, and
+   * its writes are not logged until it ends. A deferred message counts towards `lua-write-limit`.
+   */
+  sendAfterWrites(sizeBytes: number, send: () => void): void;
+}
+
+/** How FUNCTION RESTORE treats the existing libraries. */
+export type RestorePolicy = "flush" | "append" | "replace";
+
+/** A long-running function, as reported by FUNCTION STATS. */
+export interface RunningFunction {
+  readonly name: string;
+  /** The arguments of the request that called the function. */
+  readonly words: readonly Uint8Array[];
+  readonly durationMs: number;
+}
+
+/** The server's function libraries. */
+export interface Functions {
+  readonly catalogue: Catalogue;
+  /**
+   * Loads a library and returns its name. Throws a ReplyError on failure.
+   * @param isLimited true to fail if the library's top-level code runs for too long
+   */
+  load(code: Uint8Array, replaces: boolean, isLimited: boolean): string;
+  /** Loads all the libraries, or throws a ReplyError and loads none. `isLimited` is as for `load`. */
+  restore(codes: Iterable<Uint8Array>, policy: RestorePolicy, isLimited: boolean): void;
+  /** Deletes a library. Returns false if it does not exist. */
+  delete(name: string): boolean;
+  clear(): void;
+  /**
+   * Runs a function for the current request and writes its reply.
+   * @param keyCount the number of keys, which start at argument 3 and are followed by the other arguments
+   */
+  run(ctx: Context, called: LibraryFunction, isReadOnly: boolean, keyCount: number): void;
+  /**
+   * The running function, or undefined if there is none. Reading this throws a ReplyError while an EVAL
+   * script is running.
+   */
+  readonly running: RunningFunction | undefined;
+  /** Stops the running function. Throws a ReplyError if none is running or it cannot be killed. */
+  kill(): void;
 }

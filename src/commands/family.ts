@@ -1,11 +1,27 @@
 // Helpers for declaring commands: `family` groups related command table entries (rows), and the other
 // functions build key specs, which describe where a command's keys are among its arguments.
-import type { Command, Group, KeyFlag, KeySpec } from "./row.ts";
+import type { EngineCommand } from "../engine/exports.ts";
+import type { Handler } from "./context.ts";
+import type { KeyFlag, KeySpec } from "./keyspec.ts";
+import type { CommandSpec, Group } from "./row.ts";
+import type { CommandTable, RowFamily } from "./table.ts";
 
-export interface Family {
-  readonly group: Group;
-  readonly rows: readonly Command[];
+export interface Command extends CommandSpec {
+  /**
+   * The implementation: either an export of the engine (the WebAssembly module), which runs without any
+   * TypeScript, or a handler, which can access server state. Pure container commands have none.
+   */
+  readonly run?: EngineCommand | Handler;
+  /**
+   * Handler for requests that the engine command in `run` has validated but cannot serve without blocking.
+   */
+  readonly blockingHandler?: Handler;
 }
+
+export type Family = RowFamily<Command>;
+
+/** A table whose rows have handlers. Code that only describes or routes commands takes any `CommandTable`. */
+export type RunnableTable = CommandTable<Command>;
 
 export function family(group: Group, rows: readonly Command[]): Family {
   return { group, rows };

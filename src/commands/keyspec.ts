@@ -1,6 +1,5 @@
-// Derives the legacy key fields of COMMAND INFO from a command's key specs: first key, last key, step and the
+// Key specs, and the legacy key fields of COMMAND INFO that derive from them: first key, last key, step and the
 // `movablekeys` flag. Older clients rely on these fields.
-import type { KeySpec } from "./row.ts";
 
 export interface KeyRange {
   /** Argument index of the first key, or 0 if no key has a fixed position. */
@@ -42,4 +41,43 @@ export function isMovable(specs: readonly KeySpec[]): boolean {
     ({ begin, find }) =>
       begin === "unknown" || !("index" in begin) || find === "unknown" || !("range" in find),
   );
+}
+
+/** Key spec flags, which describe how a command accesses a key, in COMMAND INFO order. */
+export const keyFlags = [
+  "RO",
+  "RW",
+  "OW",
+  "RM",
+  "access",
+  "update",
+  "insert",
+  "delete",
+  "not_key",
+  "incomplete",
+  "variable_flags",
+] as const;
+export type KeyFlag = (typeof keyFlags)[number];
+
+/** A Redis key specification, which describes where a command's keys are among its arguments. */
+export interface KeySpec {
+  readonly flags: readonly KeyFlag[];
+  readonly begin:
+    | { readonly index: number }
+    /**
+     * The keys follow a keyword. The search starts at `startFrom`; if that is negative, it counts from the
+     * end and runs backwards.
+     */
+    | { readonly keyword: string; readonly startFrom: number }
+    | "unknown";
+  readonly find:
+    /**
+     * `last` is relative to the first key, or to the end if negative. With a `limit` of 2, only half of the
+     * remaining arguments are keys.
+     */
+    | { readonly range: readonly [last: number, step: number, limit: number] }
+    /** The keys are counted by a `numkeys` argument. `keynumIndex` and `firstKey` are relative to `begin`. */
+    | { readonly keynum: readonly [keynumIndex: number, firstKey: number, step: number] }
+    | "unknown";
+  readonly notes?: string;
 }

@@ -3,7 +3,8 @@
 import { constants } from "node:buffer";
 import type { Args } from "../engine/args.ts";
 import { ReplyError } from "../resp/errors.ts";
-import { findKeys, KeyPositions } from "./getkeys.ts";
+import { findKeys } from "./getkeys.ts";
+import { KeyPositions } from "./key-finders.ts";
 import type { CommandTable } from "./table.ts";
 
 /** The longest text that can still become part of a message. */

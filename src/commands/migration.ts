@@ -6,7 +6,7 @@ import type { SlotMove } from "../cluster/requests/atomic-migration.ts";
 import type { MovingKeys } from "../engine/moving-keys.ts";
 import type { SteppedRestore } from "../engine/stepped-restore.ts";
 import type { Reply } from "../resp/reply.ts";
-import type { Client } from "./context.ts";
+import type { Client } from "./client.ts";
 
 /**
  * A parsed MIGRATE request. It owns copies of its byte arrays, because the transfer outlives the request

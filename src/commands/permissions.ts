@@ -8,8 +8,9 @@ import { lowerAscii } from "../base/ascii.ts";
 import type { Args } from "../engine/args.ts";
 import { categorySetOf } from "./categories.ts";
 import { flagBit } from "./flags.ts";
-import { findKeysBySpecs, KeyPositions } from "./getkeys.ts";
-import type { KeyFlag } from "./row.ts";
+import { findKeysBySpecs } from "./getkeys.ts";
+import { KeyPositions } from "./key-finders.ts";
+import type { KeyFlag } from "./keyspec.ts";
 import type { CommandTable, Row } from "./table.ts";
 
 export interface Denial {

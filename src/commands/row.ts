@@ -2,10 +2,9 @@
 // routing are all derived from a command's row.
 import type { Args } from "../engine/args.ts";
 import type { EngineCommand } from "../engine/exports.ts";
-import type { Reply } from "../resp/reply.ts";
-import type { Context } from "./context.ts";
 import type { Flag } from "./flags.ts";
-import type { KeyFinder } from "./getkeys.ts";
+import type { KeyFinder } from "./key-finders.ts";
+import type { KeySpec } from "./keyspec.ts";
 
 /**
  * The `group` field of COMMAND DOCS, except that it shows `module` for a built-in module. All rows of a command
@@ -73,52 +72,8 @@ export const aclCategories = [
 ] as const;
 export type AclCategory = (typeof aclCategories)[number];
 
-/** Key spec flags, which describe how a command accesses a key, in COMMAND INFO order. */
-export const keyFlags = [
-  "RO",
-  "RW",
-  "OW",
-  "RM",
-  "access",
-  "update",
-  "insert",
-  "delete",
-  "not_key",
-  "incomplete",
-  "variable_flags",
-] as const;
-export type KeyFlag = (typeof keyFlags)[number];
-
-/** A Redis key specification, which describes where a command's keys are among its arguments. */
-export interface KeySpec {
-  readonly flags: readonly KeyFlag[];
-  readonly begin:
-    | { readonly index: number }
-    /**
-     * The keys follow a keyword. The search starts at `startFrom`; if that is negative, it counts from the
-     * end and runs backwards.
-     */
-    | { readonly keyword: string; readonly startFrom: number }
-    | "unknown";
-  readonly find:
-    /**
-     * `last` is relative to the first key, or to the end if negative. With a `limit` of 2, only half of the
-     * remaining arguments are keys.
-     */
-    | { readonly range: readonly [last: number, step: number, limit: number] }
-    /** The keys are counted by a `numkeys` argument. `keynumIndex` and `firstKey` are relative to `begin`. */
-    | { readonly keynum: readonly [keynumIndex: number, firstKey: number, step: number] }
-    | "unknown";
-  readonly notes?: string;
-}
-
-/**
- * A command implemented in TypeScript. It reads `args` and appends one reply. If it throws a ReplyError, it
- * must do so before its first write.
- */
-export type Handler = (ctx: Context, args: Args, reply: Reply) => void;
-
-export interface Command {
+/** All that a row states about a command, except its handlers (family.ts). */
+export interface CommandSpec {
   /** The lower-case name. For a subcommand, this excludes the name of its container command. */
   readonly name: string;
   /** The number of arguments, including the command and subcommand names. -N means at least N. */
@@ -262,15 +217,6 @@ export interface Command {
   /** The command is internal. COMMAND DOCS flags it as `syscmd`. */
   readonly system?: true;
   /**
-   * The implementation: either an export of the engine (the WebAssembly module), which runs without any
-   * TypeScript, or a handler, which can access server state. Pure container commands have none.
-   */
-  readonly run?: EngineCommand | Handler;
-  /**
-   * Handler for requests that the engine command in `run` has validated but cannot serve without blocking.
-   */
-  readonly blockingHandler?: Handler;
-  /**
    * An engine command that runs before the handler in `run`, as a fast path. It returns LEFT_TO_HANDLER for the
    * requests that it does not serve, for example to report an error.
    */
@@ -280,17 +226,19 @@ export interface Command {
    * Default: true if the command has the `fast` flag, except for streams.
    */
   readonly isQuick?: boolean;
-  readonly subcommands?: readonly Command[];
+  readonly subcommands?: readonly this[];
   /** The command is also available in sentinel mode. */
   readonly sentinel?: true;
 }
 
 /** Returns the value of a command's `request_policy` or `response_policy` tip, such as `all_shards`. */
-export const policyOf = (command: Command | undefined, kind: "request" | "response"): string | undefined =>
-  command?.tips?.find((tip) => tip.startsWith(`${kind}_policy:`))?.split(":")[1];
+export const policyOf = (
+  command: CommandSpec | undefined,
+  kind: "request" | "response",
+): string | undefined => command?.tips?.find((tip) => tip.startsWith(`${kind}_policy:`))?.split(":")[1];
 
 /** Returns true if a command reads or writes all keys of a database, like KEYS and FLUSHALL. */
-export function coversKeyspace(command: Command): boolean {
+export function coversKeyspace(command: CommandSpec): boolean {
   const { keys = [], flags, name } = command;
   const usesData = flags.includes("readonly") || flags.includes("write");
   return usesData && keys.length === 0 && (policyOf(command, "request") !== undefined || name === "swapdb");

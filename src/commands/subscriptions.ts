@@ -2,16 +2,7 @@
 // character per byte).
 import { bytesOf } from "../base/byte-text.ts";
 import type { Args } from "../engine/args.ts";
-import type { Client } from "./context.ts";
-
-/**
- * The kind of a subscription. `shard` is a shard channel, which belongs to a hash slot and is served only by
- * the nodes of that slot's shard.
- */
-export type SubscriptionKind = "channel" | "pattern" | "shard";
-
-/** The subscriptions of one connection. */
-export type Subscriptions = Readonly<Record<SubscriptionKind, ReadonlySet<string>>>;
+import type { Client, SubscriptionKind } from "./client.ts";
 
 /** Returns the number of subscriptions that a confirmation reports. Sharded channels are counted separately. */
 export function subscriptionCount({ subscriptions: all }: Client, kind: SubscriptionKind): number {

@@ -19,7 +19,7 @@
 // Example (SET):
 //   key value [condition(NX | XX) ^2.6.12] [GET ^6.2.0]
 //   [expiration(EX seconds ^2.6.12 | ... | KEEPTTL ^6.0.0)]
-import type { Command } from "./row.ts";
+import type { CommandSpec } from "./row.ts";
 
 const argumentTypes = [
   "string",
@@ -217,7 +217,7 @@ function argumentOf(fields: Pick<Argument, "name" | "type"> & Partial<Argument>)
 }
 
 /** Returns text such as `key value [NX | XX]`, which is empty for a command without arguments. */
-export const syntaxText = ({ syntax = "", keys = [] }: Command): string =>
+export const syntaxText = ({ syntax = "", keys = [] }: CommandSpec): string =>
   parseSyntax(syntax, keys.length).map(formatArgument).join(" ");
 
 /** Formats an argument in the notation of the Redis command reference. */

@@ -11,11 +11,10 @@
 import { lowerAscii } from "../base/ascii.ts";
 import { bytesOf } from "../base/byte-text.ts";
 import type { Args } from "../engine/args.ts";
-import type { Family } from "./family.ts";
 import { bitsOf } from "./flags.ts";
-import { finderOf, type KeyFinder } from "./getkeys.ts";
+import { finderOf, type KeyFinder } from "./key-finders.ts";
 import { isMovable, type KeyRange, rangeOf } from "./keyspec.ts";
-import type { Command, Group } from "./row.ts";
+import type { CommandSpec, Group } from "./row.ts";
 
 /** Returned by `lookup` if no row matches. */
 export const UNKNOWN = -1;
@@ -27,22 +26,27 @@ const MAX_RECENT_LENGTH = 8;
 /** A script's first key follows the script and `numkeys`. */
 const FIRST_SCRIPT_KEY = 3;
 
-export interface Row {
+export interface RowFamily<C> {
+  readonly group: Group;
+  readonly rows: readonly C[];
+}
+
+export interface Row<C extends CommandSpec = CommandSpec> {
   /** Index into every per-row array of the table. */
   readonly id: number;
-  readonly command: Command;
+  readonly command: C;
   readonly group: Group;
   /** The name that COMMAND INFO shows, such as `get` or `client|kill`. */
   readonly fullName: string;
-  readonly container: Row | undefined;
-  readonly subcommands: readonly Row[];
+  readonly container: Row<C> | undefined;
+  readonly subcommands: readonly Row<C>[];
 }
 
-export class CommandTable {
+export class CommandTable<C extends CommandSpec = CommandSpec> {
   /** All commands and subcommands, indexed by id. */
-  readonly rows: readonly Row[];
+  readonly rows: readonly Row<C>[];
   /** The top-level commands, excluding those disabled by `rename-command`. */
-  readonly commands: readonly Row[];
+  readonly commands: readonly Row<C>[];
   /** Flag bits (see flags.ts). */
   readonly flags: Uint32Array;
   readonly arity: Int16Array;
@@ -70,7 +74,7 @@ export class CommandTable {
    * command is disabled.
    */
   readonly #clientNames: readonly (string | undefined)[];
-  readonly #byName = new Map<string, Row>();
+  readonly #byName = new Map<string, Row<C>>();
   /** All lower-case names concatenated, and the offset of each row's name. */
   readonly #names: Uint8Array;
   readonly #nameStart: Uint32Array;
@@ -94,11 +98,11 @@ export class CommandTable {
    * @param original the table with the original names
    */
   constructor(
-    private readonly families: readonly Family[],
+    private readonly families: readonly RowFamily<C>[],
     callOf?: ReadonlyMap<string, string>,
-    private readonly original?: CommandTable,
+    private readonly original?: CommandTable<C>,
   ) {
-    const rows: Row[] = [];
+    const rows: Row<C>[] = [];
     for (const { group, rows: commands } of families) {
       for (const command of commands) addRow(rows, command, group, undefined);
     }
@@ -125,7 +129,7 @@ export class CommandTable {
     this.likelyKey = new Uint8Array(
       ranges.map(({ first }, id) => (rows[id]!.command.runs === undefined ? first : FIRST_SCRIPT_KEY)),
     );
-    this.finders = rows.map(({ command }) => finderOf(command));
+    this.finders = rows.map(({ command }) => command.findKeys ?? finderOf(command.keys ?? []));
     this.isContainer = new Uint8Array(rows.map((row) => (row.subcommands.length > 0 ? 1 : 0)));
     const names = this.#clientNames.map((call) => call ?? "");
     this.#names = bytesOf(names.join(""));
@@ -138,7 +142,7 @@ export class CommandTable {
   }
 
   /** Returns a table with the same rows under different names. See the constructor for `callOf`. */
-  withNames(callOf: ReadonlyMap<string, string>): CommandTable {
+  withNames(callOf: ReadonlyMap<string, string>): CommandTable<C> {
     return new CommandTable(this.families, callOf, this);
   }
 
@@ -225,7 +229,7 @@ export class CommandTable {
   /**
    * Returns the row for the name that clients use, ignoring case. A subcommand is written as `client|kill`.
    */
-  named(fullName: string): Row | undefined {
+  named(fullName: string): Row<C> | undefined {
     return this.#byName.get(lowerAscii(fullName));
   }
 
@@ -237,7 +241,7 @@ export class CommandTable {
     return this.rows.find((row) => row.fullName === fullName)?.id ?? UNKNOWN;
   }
 
-  #insert(row: Row): void {
+  #insert(row: Row<C>): void {
     const { id, container } = row;
     const call = this.#clientNames[id]!;
     const fullCall = container === undefined ? call : `${this.#clientNames[container.id]}|${call}`;
@@ -262,16 +266,21 @@ export class CommandTable {
   }
 }
 
-function addRow(rows: Row[], command: Command, group: Group, container: Row | undefined): Row {
+function addRow<C extends CommandSpec>(
+  rows: Row<C>[],
+  command: C,
+  group: Group,
+  container: Row<C> | undefined,
+): Row<C> {
   const fullName = container === undefined ? command.name : `${container.fullName}|${command.name}`;
-  const subcommands: Row[] = [];
-  const row: Row = { id: rows.length, command, group, fullName, container, subcommands };
+  const subcommands: Row<C>[] = [];
+  const row: Row<C> = { id: rows.length, command, group, fullName, container, subcommands };
   rows.push(row);
   for (const sub of command.subcommands ?? []) subcommands.push(addRow(rows, sub, group, row));
   return row;
 }
 
-function hasPlainKeys({ keys = [] }: Command, { first, last }: KeyRange): boolean {
+function hasPlainKeys({ keys = [] }: CommandSpec, { first, last }: KeyRange): boolean {
   if (isMovable(keys)) return false;
   // With several specs, the keys count as plain if the specs merge into one contiguous range that covers all
   // of them.

@@ -4,7 +4,7 @@ import type { DefaultRule, SeriesSettings, Steps } from "../engine/series/model.
 import type { Reading } from "../engine/series/reading.ts";
 import type { SeriesStore } from "../engine/series/store.ts";
 import type { Reply } from "../resp/reply.ts";
-import type { Client } from "./context.ts";
+import type { Client } from "./client.ts";
 
 /** Takes its views at once, and returns the steps that produce the RESP reply. May throw a ReplyError. */
 export type Query = (reading: Reading) => Steps<Uint8Array>;

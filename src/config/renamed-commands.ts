@@ -1,15 +1,15 @@
 // Implements `rename-command GET fetch`. The new name "" disables the command. The lines apply in order.
 import { lowerAscii } from "../base/ascii.ts";
-import type { CommandTable } from "../commands/table.ts";
+import type { RunnableTable } from "../commands/family.ts";
 import { throwConfigError, FatalConfigError, type Line, type ConfigErrorHandler } from "./lines.ts";
 import { suggestion } from "./nearest.ts";
 
 /** Returns a table with the renamed commands, or `table` itself if there are no lines. */
 export function renameCommands(
-  table: CommandTable,
+  table: RunnableTable,
   lines: readonly Line[],
   refuse: ConfigErrorHandler = throwConfigError,
-): CommandTable {
+): RunnableTable {
   if (lines.length === 0) return table;
   /** Maps each command's current name to its original name. */
   const originalNames = new Map(table.commands.map(({ command: { name } }) => [name, name]));

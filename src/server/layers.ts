@@ -1,5 +1,5 @@
 // Builds the layers of a node, lowest first. Only node.ts imports this file.
-import type { CommandTable } from "../commands/table.ts";
+import type { RunnableTable } from "../commands/family.ts";
 import type { Config } from "../config/config.ts";
 import { withShared } from "../config/shared/stored.ts";
 import { createBase, type BaseLayer } from "./base/layer.ts";
@@ -43,7 +43,7 @@ export interface Layers {
 /** Each factory builds one layer from those below it, and connects their upward links to its modules. */
 export function createLayers(
   config: Config,
-  commands: CommandTable,
+  commands: RunnableTable,
   isDurable: boolean,
   sentinelRole?: typeof SentinelRole,
 ): Layers {

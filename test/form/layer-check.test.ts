@@ -27,10 +27,8 @@ const IMPORTS: readonly (readonly [from: string, to: string, rule?: string])[] =
   ["src/engine/b.ts", "assembly/table/b.ts", "only-constants-from-assembly"],
   ["src/dashboard/page/a.tsx", "src/cli/b.ts", "import-against-layers"],
   ["src/dashboard/a.ts", "src/dashboard/page/b.tsx", "page-runs-in-browser"],
-  ["src/log/a.ts", "src/log/b.ts"],
-  ["src/log/b.ts", "src/log/a.ts"],
-  ["src/cluster/a.ts", "src/cluster/bus/b.ts", "cycle-across-folders"],
-  ["src/cluster/bus/b.ts", "src/cluster/a.ts"], // a cycle is reported once
+  ["src/log/a.ts", "src/log/b.ts", "import-cycle"],
+  ["src/log/b.ts", "src/log/a.ts"], // a cycle is reported once
 ];
 
 test("the layer check fails on exactly the imports that break a rule", async () => {

@@ -54,6 +54,10 @@ test("there is no import cycle between folders", () => {
   expect([...edges.keys()].filter((folder) => reached(folder).has(folder))).toEqual([]);
 });
 
+test("no source file has more than 600 lines", () => {
+  expect(files.filter((file) => textOf(file).split("\n").length > 600)).toEqual([]);
+});
+
 test("pure folders use no clock, randomness, timer, runtime API or await", () => {
   const named = files
     .filter((file) => PURE.test(file))

@@ -1,6 +1,5 @@
 // Command table entries for ACL.
-import { family } from "../family.ts";
-import type { Command } from "../row.ts";
+import { type Command, family } from "../family.ts";
 import * as acl from "./handlers.ts";
 
 const open = { flags: ["noscript", "loading", "stale"], since: "6.0.0" } as const satisfies Partial<Command>;

@@ -1,7 +1,7 @@
 // Command table entries for the bitmap commands. Their work is done in the engine (the WebAssembly module).
 import { engine } from "../../engine/exports.ts";
 import { family, keyAt, keysFrom, withNotes } from "../family.ts";
-import type { KeyFinder } from "../getkeys.ts";
+import type { KeyFinder } from "../key-finders.ts";
 import { bitop } from "./bitop.ts";
 
 const UNIT_OPTION = [["7.0.0", "`BYTE|BIT` selects the unit of the range."]] as const;

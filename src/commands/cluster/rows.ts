@@ -1,6 +1,5 @@
 // Command table entries for CLUSTER and its subcommands, and for the other commands of cluster mode.
-import { family } from "../family.ts";
-import type { Command } from "../row.ts";
+import { type Command, family } from "../family.ts";
 import { changeCluster, failover, meet, asking, readOnly, readWrite, recover, setSlot } from "./cluster.ts";
 import { migration } from "./redis-migrations.ts";
 import { syncSlots } from "./slot-migrations.ts";

@@ -2,8 +2,7 @@
 import type { Reply } from "../../resp/reply.ts";
 import { categoriesOf } from "../categories.ts";
 import { printedFlags } from "../flags.ts";
-import { isMovable, rangeOf } from "../keyspec.ts";
-import { keyFlags, type KeyFlag, type KeySpec } from "../row.ts";
+import { isMovable, type KeyFlag, keyFlags, type KeySpec, rangeOf } from "../keyspec.ts";
 import { moduleOf } from "../server/built-in-modules.ts";
 import { parseSyntax, type Argument } from "../syntax.ts";
 import type { Row } from "../table.ts";

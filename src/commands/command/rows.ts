@@ -1,6 +1,5 @@
 // Command table entries for COMMAND and its subcommands.
-import { family } from "../family.ts";
-import type { Command } from "../row.ts";
+import { type Command, family } from "../family.ts";
 import { all, count, docs, getKeys, getKeysAndFlags, help, info, list } from "./command.ts";
 
 const flags = ["loading", "stale"] as const;

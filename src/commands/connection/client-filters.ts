@@ -12,7 +12,7 @@ import {
   SYNTAX,
 } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
-import type { ClientKind } from "../context.ts";
+import type { ClientKind } from "../client.ts";
 import type { WithLibrary } from "./client-line.ts";
 
 export interface FilterableClient extends Readonly<WithLibrary> {

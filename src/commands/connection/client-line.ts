@@ -1,6 +1,6 @@
 // Formats a client's line of CLIENT LIST, CLIENT INFO and ACL LOG.
 import { fromUnicode } from "../../base/byte-text.ts";
-import type { Client } from "../context.ts";
+import type { Client } from "../client.ts";
 import type { CommandTable } from "../table.ts";
 
 /** The name and version that a client library reports with CLIENT SETINFO (Redis 7.2). */

@@ -21,7 +21,8 @@ import {
 } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import { integerAt, timeoutAt } from "../arguments.ts";
-import type { Client, Context } from "../context.ts";
+import type { Client } from "../client.ts";
+import type { Context } from "../context.ts";
 import { writeHelp } from "../help.ts";
 import { type FilterableClients, killClients, listedClients } from "./client-filters.ts";
 import { describeClient, flagsOf, type WithLibrary } from "./client-line.ts";

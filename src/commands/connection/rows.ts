@@ -1,6 +1,5 @@
 // Command table entries for the connection commands: AUTH, CLIENT, ECHO, HELLO, PING, QUIT, RESET and SELECT.
-import { family } from "../family.ts";
-import type { Command } from "../row.ts";
+import { type Command, family } from "../family.ts";
 import * as client from "./clients.ts";
 import * as tracking from "./tracking.ts";
 import { auth, echo, hello, ping, quit, reset, select } from "./session.ts";

@@ -18,7 +18,7 @@ import {
 import type { Reply } from "../../resp/reply.ts";
 import { integerAt } from "../arguments.ts";
 import type { Context } from "../context.ts";
-import type { TrackingState, TrackingRequest } from "../tracking.ts";
+import type { TrackingState, TrackingRequest } from "../client.ts";
 
 /** The options that follow ON or OFF. */
 interface Options {

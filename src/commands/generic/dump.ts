@@ -33,9 +33,8 @@ import type { Reply } from "../../resp/reply.ts";
 import { integerAt } from "../arguments.ts";
 import type { Context } from "../context.ts";
 import { hasPassed, MAX_EXPIRY_MS, formatExpiry } from "../expiry.ts";
-import { keyAt } from "../family.ts";
+import { type Command, keyAt } from "../family.ts";
 import { documentGrowth } from "../json/rows.ts";
-import type { Command } from "../row.ts";
 import { propagatePortably } from "./portable-restore.ts";
 
 const MAX_FREQUENCY = 255n;

@@ -5,8 +5,8 @@ import { MIGRATE_KEY_NOT_EMPTY, SYNTAX, cannotBlockInExec } from "../../resp/err
 import type { Reply } from "../../resp/reply.ts";
 import { integerAt, redactAfter } from "../arguments.ts";
 import type { Context } from "../context.ts";
-import type { KeyFinder, Words } from "../getkeys.ts";
-import type { KeyFlag } from "../row.ts";
+import type { KeyFinder, Words } from "../key-finders.ts";
+import type { KeyFlag } from "../keyspec.ts";
 
 /** Argument indexes. */
 const HOST = 1;

@@ -2,8 +2,8 @@
 // geohashes. All these commands run in the engine (the WebAssembly module).
 import { engine } from "../../engine/exports.ts";
 import { family, keyAt, keysAfter } from "../family.ts";
-import type { KeyFinder } from "../getkeys.ts";
-import type { KeySpec } from "../row.ts";
+import type { KeyFinder } from "../key-finders.ts";
+import type { KeySpec } from "../keyspec.ts";
 
 const UNIT = "unit(M | KM | FT | MI)";
 const WITH_OPTIONS = "[WITHCOORD] [WITHDIST] [WITHHASH]";

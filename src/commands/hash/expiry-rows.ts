@@ -1,7 +1,6 @@
 // Command table entries for hash field expiry, and for the other commands that take `FIELDS numfields …`.
 import { engine } from "../../engine/exports.ts";
-import { keyAt, withNotes } from "../family.ts";
-import type { Command } from "../row.ts";
+import { type Command, keyAt, withNotes } from "../family.ts";
 
 const COMPLEXITY = "O(N) for N fields in the request.";
 const FIELDS = "FIELDS fields(numfields:integer field...)";

@@ -5,7 +5,7 @@ import { engine } from "../../engine/exports.ts";
 import { unknownPfdebug } from "../../resp/errors.ts";
 import type { Context } from "../context.ts";
 import { family, keyAt, keysFrom, withNotes } from "../family.ts";
-import type { KeyFinder } from "../getkeys.ts";
+import type { KeyFinder } from "../key-finders.ts";
 
 /**
  * Rejects an unknown PFDEBUG subcommand. Valid subcommands never reach this handler: they run in the engine

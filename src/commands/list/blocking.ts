@@ -7,8 +7,8 @@ import { engine } from "../../engine/exports.ts";
 import type { Word } from "../../engine/inner.ts";
 import { COUNT_NOT_POSITIVE, SYNTAX, WRONG_TYPE } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
-import { copyArguments, timeoutSecondsAt, serveOrBlock, type WaitCondition } from "../blocking.ts";
-import type { Context } from "../context.ts";
+import { copyArguments, timeoutSecondsAt, serveOrBlock } from "../blocking.ts";
+import type { Context, WaitCondition } from "../context.ts";
 
 /** BLMOVE source destination LEFT|RIGHT LEFT|RIGHT timeout */
 export function blmove(ctx: Context, args: Args, reply: Reply): void {

@@ -6,10 +6,10 @@ import type { ClusterRequest } from "../../cluster/requests/request.ts";
 import type { Args } from "../../engine/args.ts";
 import { SSUBSCRIBE_IN_EXEC, subcommandSyntaxError } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
-import type { Context } from "../context.ts";
+import type { Context, Handler } from "../context.ts";
 import { writeHelp } from "../help.ts";
-import type { Handler } from "../row.ts";
-import { encodeConfirmation, subscriptionCount, type SubscriptionKind } from "../subscriptions.ts";
+import type { SubscriptionKind } from "../client.ts";
+import { encodeConfirmation, subscriptionCount } from "../subscriptions.ts";
 
 /**
  * Sends a subscribe or unsubscribe confirmation. The confirmation is normally written as the reply, so that

@@ -1,6 +1,5 @@
 // Command table entries for the Pub/Sub commands, covering channels, patterns and shard channels.
-import { family, keyAt, keysFrom } from "../family.ts";
-import type { Command } from "../row.ts";
+import { type Command, family, keyAt, keysFrom } from "../family.ts";
 import * as pubsub from "./messages.ts";
 
 /** Fields shared by all subscribe and unsubscribe commands. */

@@ -24,7 +24,8 @@ import { hasLevel, LEVEL_CAPABILITY } from "../../replication/peer-level.ts";
 import { requestDenied } from "../acl/denials.ts";
 import { integerAt, roundedIntegerAt, timeoutAt } from "../arguments.ts";
 import { clusterModeError } from "../cluster-mode.ts";
-import type { Context, FailoverRequest, ReplicaSetting } from "../context.ts";
+import type { Context } from "../context.ts";
+import type { FailoverRequest, ReplicaSetting } from "../replication.ts";
 import { allowsRow } from "../permissions.ts";
 import { serveSearch, wordsOf } from "../search/handlers.ts";
 

@@ -1,6 +1,5 @@
 // Command table entries for FCALL, FCALL_RO and the FUNCTION subcommands.
-import { family, keysCounted, withNotes } from "../family.ts";
-import type { Command } from "../row.ts";
+import { type Command, family, keysCounted, withNotes } from "../family.ts";
 import {
   call,
   callReadOnly,

@@ -20,9 +20,8 @@ import {
 import type { Reply } from "../../resp/reply.ts";
 import type { Library } from "../../scripting/functions/library.ts";
 import { FLAGS } from "../../scripting/shebang.ts";
-import type { Context } from "../context.ts";
+import type { Context, RestorePolicy, RunningFunction } from "../context.ts";
 import { writeHelp } from "../help.ts";
-import type { RestorePolicy, RunningFunction } from "../scripts.ts";
 import { readLibraries, withOldestVersion, writeLibraries } from "./function-payload.ts";
 
 const ENGINE = "LUA";

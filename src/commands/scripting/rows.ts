@@ -1,6 +1,5 @@
 // Command table entries for Lua scripting: EVAL, its variants and the SCRIPT subcommands.
-import { family, keysCounted, withNotes } from "../family.ts";
-import type { Command } from "../row.ts";
+import { type Command, family, keysCounted, withNotes } from "../family.ts";
 import {
   debug,
   evaluate,

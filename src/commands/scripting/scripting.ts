@@ -13,9 +13,8 @@ import {
   SCRIPT_FLUSH_MODE,
 } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
-import type { Context } from "../context.ts";
+import type { Context, ScriptForm } from "../context.ts";
 import { writeHelp } from "../help.ts";
-import type { ScriptForm } from "../scripts.ts";
 
 const DIGEST_LENGTH = 40;
 

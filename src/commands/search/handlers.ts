@@ -5,7 +5,8 @@ import { ReplyError, SYNTAX, wrongArgumentCount } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import type { AliasCommand } from "../../search/aliases.ts";
 import { writeName } from "../../search/results/reply.ts";
-import type { Context, ExplainCommand, QueryKind } from "../context.ts";
+import type { Context } from "../context.ts";
+import type { ExplainCommand, QueryKind } from "../search-indexes.ts";
 
 /** A request is copied to the JavaScript heap before it is parsed. */
 const MAX_REQUEST_BYTES = 64 * 2 ** 20;

@@ -1,8 +1,7 @@
 // Command table entries for the time series commands. A time series is a list of samples, each a time and a number.
 import type { Args } from "../../engine/args.ts";
 import { engine } from "../../engine/exports.ts";
-import { family, keyAt, keysCounted, keysFrom } from "../family.ts";
-import type { Command } from "../row.ts";
+import { type Command, family, keyAt, keysCounted, keysFrom } from "../family.ts";
 import { joinHandler, labelHandler, rangeHandler } from "./reads.ts";
 import { read } from "./tailing.ts";
 import { alter, create, createRule, creatingHandler, deleteRule } from "./writes.ts";

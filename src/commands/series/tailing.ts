@@ -7,8 +7,7 @@ import type { SeriesEntry, SeriesStore, View } from "../../engine/series/store.t
 import { ReplyError, WRONG_TYPE, wrongArgumentCount } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import { checkedTimeoutMs } from "../arguments.ts";
-import type { WaitCondition } from "../blocking.ts";
-import type { Context } from "../context.ts";
+import type { Context, WaitCondition } from "../context.ts";
 import { finish, Output } from "./output.ts";
 import { requestOf, writeRange } from "./reads.ts";
 import type { Words } from "./words.ts";

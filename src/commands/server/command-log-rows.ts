@@ -1,5 +1,5 @@
 // Command table entries for SLOWLOG and COMMANDLOG.
-import type { Command } from "../row.ts";
+import type { Command } from "../family.ts";
 import * as log from "./command-log.ts";
 
 const TYPE = "type(SLOW | LARGE-REQUEST | LARGE-REPLY)";

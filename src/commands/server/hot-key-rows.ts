@@ -1,5 +1,5 @@
 // The command table entry for HOTKEYS.
-import type { Command } from "../row.ts";
+import type { Command } from "../family.ts";
 import * as hotKeys from "./hot-keys.ts";
 
 const SUBCOMMAND = {

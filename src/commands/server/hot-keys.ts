@@ -2,10 +2,9 @@
 import { emptyBitmap, type SlotBitmap, slotRanges } from "../../base/slot-bitmap.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
-import type { Server } from "../context.ts";
+import type { Handler, Server } from "../context.ts";
 import { type HelpLine, writeHelp } from "../help.ts";
 import type { CommandScope, HotKeyReport, WeightedKey } from "../hot-keys.ts";
-import type { Handler } from "../row.ts";
 import { parseHotKeyOptions } from "./hot-key-options.ts";
 
 const HELP: readonly HelpLine[] = [

@@ -1,7 +1,7 @@
 // The MODULE command. slotmesh loads no modules, but clients and tools call MODULE LIST to detect features.
 import { ReplyError } from "../../resp/errors.ts";
 import { writeHelp } from "../help.ts";
-import type { Command } from "../row.ts";
+import type { Command } from "../family.ts";
 import { BUILT_IN_MODULES, writeModules } from "./built-in-modules.ts";
 
 const HELP = [["LIST", "List the Redis modules whose commands are built into slotmesh."]] as const;

@@ -5,7 +5,7 @@ import type { Args } from "../../engine/args.ts";
 import { SYNTAX } from "../../resp/errors.ts";
 import type { Slice } from "../../resp/reply.ts";
 import { roundedIntegerAt } from "../arguments.ts";
-import type { KeyFinder, KeyPositions, Words } from "../getkeys.ts";
+import type { KeyFinder, KeyPositions, Words } from "../key-finders.ts";
 import { readPattern, type SortPattern } from "./pattern.ts";
 
 /** The options that determine the sort order. */

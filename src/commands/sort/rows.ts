@@ -1,6 +1,5 @@
 // Command table entries for SORT and SORT_RO.
-import { family, keyAt, keysUnknown, withNotes } from "../family.ts";
-import type { Command } from "../row.ts";
+import { type Command, family, keyAt, keysUnknown, withNotes } from "../family.ts";
 import { findSourceKey, findSourceAndStoreKeys } from "./request.ts";
 import { sort } from "./sort.ts";
 

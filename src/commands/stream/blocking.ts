@@ -5,8 +5,8 @@ import type { Args } from "../../engine/args.ts";
 import { engine } from "../../engine/exports.ts";
 import type { Word } from "../../engine/inner.ts";
 import type { Reply } from "../../resp/reply.ts";
-import { type WaitCondition, copyArguments } from "../blocking.ts";
-import type { Context } from "../context.ts";
+import { copyArguments } from "../blocking.ts";
+import type { Context, WaitCondition } from "../context.ts";
 
 interface Source {
   readonly key: Uint8Array;

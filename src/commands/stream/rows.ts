@@ -3,7 +3,7 @@
 import { engine } from "../../engine/exports.ts";
 import type { Reply } from "../../resp/reply.ts";
 import { family, keyAt, keysAfter, withNotes } from "../family.ts";
-import { findStreamKeys } from "../getkeys.ts";
+import { findStreamKeys } from "../key-finders.ts";
 import { type HelpLine, writeHelp } from "../help.ts";
 import type { Context } from "../context.ts";
 import type { Args } from "../../engine/args.ts";

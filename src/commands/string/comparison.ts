@@ -6,7 +6,7 @@ import { LOOKUP_NO_TOUCH, LOOKUP_READ } from "../../engine/keys.ts";
 import { DELEX_CONDITION, DELEX_NOT_STRING, DIGEST_LENGTH, wrongArgumentCount } from "../../resp/errors.ts";
 import type { Reply, Slice } from "../../resp/reply.ts";
 import type { Context } from "../context.ts";
-import type { KeyFinder, Words } from "../getkeys.ts";
+import type { KeyFinder, Words } from "../key-finders.ts";
 import { deleteKey } from "./effects.ts";
 
 export interface Comparison {

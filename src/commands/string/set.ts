@@ -4,7 +4,7 @@ import type { Args } from "../../engine/args.ts";
 import type { Reply } from "../../resp/reply.ts";
 import type { Context } from "../context.ts";
 import { hasPassed } from "../expiry.ts";
-import type { KeyFinder } from "../getkeys.ts";
+import type { KeyFinder } from "../key-finders.ts";
 import { hasComparison, isSatisfied } from "./comparison.ts";
 import { deleteKey, expireAtOnce, propagateSet } from "./effects.ts";
 import { readSetOptions, type SetRequest } from "./set-options.ts";

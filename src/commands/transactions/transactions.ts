@@ -8,7 +8,8 @@ import {
   WATCH_INSIDE_MULTI,
 } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
-import type { Client, Context } from "../context.ts";
+import type { Client } from "../client.ts";
+import type { Context } from "../context.ts";
 
 const isInMulti = (client: Client): boolean => client.queuedCount >= 0;
 

@@ -3,10 +3,12 @@ import { bytesOf, fromUnicode } from "../../base/byte-text.ts";
 import { splitWords } from "../../base/words.ts";
 import { OperatorError } from "../../client/errors.ts";
 import { commandTable } from "../../commands/families.ts";
-import { findKeys, KeyPositions } from "../../commands/getkeys.ts";
-import type { KeyFlag } from "../../commands/row.ts";
+import type { Command, RunnableTable } from "../../commands/family.ts";
+import { findKeys } from "../../commands/getkeys.ts";
+import { KeyPositions } from "../../commands/key-finders.ts";
+import type { KeyFlag } from "../../commands/keyspec.ts";
 import { syntaxText } from "../../commands/syntax.ts";
-import { type CommandTable, displayNameOf, type Row } from "../../commands/table.ts";
+import { displayNameOf, type Row } from "../../commands/table.ts";
 import type { Args } from "../../engine/args.ts";
 import { decodeRequest } from "../../proxy/routing/request-table.ts";
 import { encodeRequest } from "../../resp/encode.ts";
@@ -17,7 +19,7 @@ export interface CommandLine {
   /** Byte strings. Never empty. */
   readonly words: readonly string[];
   /** Undefined for an unknown command or subcommand, such as a renamed one or that of a loaded module. */
-  readonly row: Row | undefined;
+  readonly row: Row<Command> | undefined;
   readonly keys: readonly { readonly name: string; readonly flags: readonly KeyFlag[] }[];
 }
 
@@ -32,7 +34,7 @@ export function parseCommandLine(line: string): CommandLine {
     throw new OperatorError("invalid quotes: close each quote, and put a space after the closing quote");
   if (words.length === 0) throw new OperatorError("the line has no command");
   const args = decodeRequest(encodeRequest(words.map(bytesOf)));
-  const rowIn = (table: CommandTable): Row | undefined => table.rows[table.resolveArgs(args)];
+  const rowIn = (table: RunnableTable): Row<Command> | undefined => table.rows[table.resolveArgs(args)];
   const row = rowIn(commandTable) ?? rowIn(sentinelCommands);
   return { words, row, keys: row === undefined ? [] : keysOf(row, args) };
 }

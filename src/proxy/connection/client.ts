@@ -1,6 +1,6 @@
 // A client of the proxy: its identity and connection state. It admits each request, and passes it to its session.
 import type { User, Users } from "../../acl/users.ts";
-import type { ClientKind } from "../../commands/context.ts";
+import type { ClientKind, TrackingState } from "../../commands/client.ts";
 import { flagBit } from "../../commands/flags.ts";
 import {
   hasOverlongName,
@@ -10,7 +10,6 @@ import {
 } from "../../commands/long-arguments.ts";
 import { notFound, wrongArity } from "../../commands/refusal.ts";
 import { type Row, UNKNOWN } from "../../commands/table.ts";
-import type { TrackingState } from "../../commands/tracking.ts";
 import type { Args } from "../../engine/args.ts";
 import { after, soon, steadyMs, type Timer } from "../../io/clock.ts";
 import { formatClientAddress, formatServerAddress } from "../../io/serving/addresses.ts";

@@ -2,7 +2,8 @@
 // enable tracking before they send SELECT, so database 0 accepts it too, and invalidates whatever a client reads there.
 import { caching, getRedirection, readTracking, trackingInfo } from "../../commands/connection/tracking.ts";
 import type { Row } from "../../commands/table.ts";
-import { stateAfter, type TrackingRequest } from "../../commands/tracking.ts";
+import type { TrackingRequest } from "../../commands/client.ts";
+import { stateAfter } from "../../commands/tracking.ts";
 import type { Args } from "../../engine/args.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import { clientWithId, type Writer } from "../connection/client-commands.ts";

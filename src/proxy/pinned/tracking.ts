@@ -2,7 +2,7 @@
 // invalidations. With RESP2, the owner redirects them to a second link, the feed. If a link is lost or the owner
 // changes, the proxy invalidates the whole cache and enables tracking again.
 import { bytesOf, byteText } from "../../base/byte-text.ts";
-import type { TrackingState } from "../../commands/tracking.ts";
+import type { TrackingState } from "../../commands/client.ts";
 import { encodeRequest, type Part } from "../../resp/encode.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import type { ProxyClient } from "../connection/client.ts";

@@ -1,7 +1,7 @@
 // The proxy's command table, and the route of each command. Arrays are indexed by command ID.
 import { commandTable, families } from "../../commands/families.ts";
 import { family } from "../../commands/family.ts";
-import type { Command } from "../../commands/row.ts";
+import type { CommandSpec } from "../../commands/row.ts";
 import { BUILT_IN_MODULES, type BuiltInModule } from "../../commands/server/built-in-modules.ts";
 import { CommandTable, UNKNOWN } from "../../commands/table.ts";
 import { readReply } from "../../resp/reply-reader.ts";
@@ -53,7 +53,7 @@ export function learnedCommandsOf(reply: Uint8Array): RoutedCommands {
 }
 
 /** Adds the subcommands that only the shard knows. */
-function withLearnedSubcommands(row: Command, learned: readonly Command[]): Command {
+function withLearnedSubcommands(row: CommandSpec, learned: readonly CommandSpec[]): CommandSpec {
   const { subcommands } = row;
   if (subcommands === undefined) return row;
   const learnedSubcommands = learned.find(({ name }) => name === row.name)?.subcommands ?? [];
@@ -62,7 +62,7 @@ function withLearnedSubcommands(row: Command, learned: readonly Command[]): Comm
 }
 
 /** A shard's own module may accept more forms, such as Valkey's JSON.TOGGLE without a path. */
-function withLearnedArity(row: Command, learned: readonly Command[]): Command {
+function withLearnedArity(row: CommandSpec, learned: readonly CommandSpec[]): CommandSpec {
   if (!row.flags.includes("module")) return row;
   return { ...row, arity: learned.find(({ name }) => name.toLowerCase() === row.name)?.arity ?? row.arity };
 }

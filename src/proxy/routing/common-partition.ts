@@ -1,5 +1,6 @@
 // Finds the partition of a request that must run on a single shard.
-import { findKeys, KeyPositions } from "../../commands/getkeys.ts";
+import { findKeys } from "../../commands/getkeys.ts";
+import { KeyPositions } from "../../commands/key-finders.ts";
 import type { CommandTable } from "../../commands/table.ts";
 import type { Args } from "../../engine/args.ts";
 import type { ReplyError } from "../../resp/errors.ts";

@@ -1,7 +1,7 @@
 // Decides whether a multi-key request can be split across shards, and locates its keys. Three forms can be
 // split: `MSET key value ...`, `JSON.MGET key ... path`, and `MSETEX numkeys key value ... [options]`.
 import { wrongArity } from "../../commands/refusal.ts";
-import type { Command } from "../../commands/row.ts";
+import type { CommandSpec } from "../../commands/row.ts";
 import type { CommandTable } from "../../commands/table.ts";
 import type { Args } from "../../engine/args.ts";
 
@@ -27,7 +27,7 @@ export function canBeSplit(table: CommandTable, id: number): boolean {
 }
 
 /** Returns undefined without `atomicWith`, because unknown options might not apply to each key separately. */
-function countedStep({ keys, atomicWith }: Command): number | undefined {
+function countedStep({ keys, atomicWith }: CommandSpec): number | undefined {
   const find = keys?.[0]?.find ?? "unknown";
   return atomicWith !== undefined && find !== "unknown" && "keynum" in find ? find.keynum[2] : undefined;
 }
@@ -43,7 +43,7 @@ export function keyRunOf(table: CommandTable, id: number, args: Args): KeyRun | 
   return { first: 1, end, step, isCounted: false };
 }
 
-function countedRun(command: Command, args: Args): KeyRun | undefined {
+function countedRun(command: CommandSpec, args: Args): KeyRun | undefined {
   const first = 2;
   const step = countedStep(command)!;
   const end = first + (args.number(1) ?? 0) * step;

@@ -1,15 +1,16 @@
 // Builds command table entries (rows) from the reply of a backend server (a shard) to COMMAND. With these
 // entries, the proxy can route commands that the shards support and slotmesh itself does not.
 import { type Flag, printedFlags } from "../../commands/flags.ts";
-import type { Command, KeyFlag, KeySpec } from "../../commands/row.ts";
+import type { KeyFlag, KeySpec } from "../../commands/keyspec.ts";
+import type { CommandSpec } from "../../commands/row.ts";
 import { fieldsOf, type ReplyValue } from "../../resp/reply-reader.ts";
 
 /** Parses the RESP2 reply to COMMAND. Throws an Error if the reply is malformed. */
-export function learnedRows(reply: ReplyValue): readonly Command[] {
+export function learnedRows(reply: ReplyValue): readonly CommandSpec[] {
   return listOf(reply).map(rowOf);
 }
 
-function rowOf(value: ReplyValue): Command {
+function rowOf(value: ReplyValue): CommandSpec {
   const [name, arity, flags, first, last, step, , tips = [], specs, subcommands = []] = listOf(value);
   const keys =
     specs === undefined ? rangeKeys(Number(first), Number(last), Number(step)) : listOf(specs).map(keySpecOf);

@@ -1,6 +1,6 @@
 // Decides how the proxy routes a command to its shards. The route is derived from the command's key specs and
 // from its `request_policy` and `response_policy` tips, which Redis defines for this purpose.
-import { type Command, coversKeyspace } from "../../commands/row.ts";
+import { type CommandSpec, coversKeyspace } from "../../commands/row.ts";
 import type { Row } from "../../commands/table.ts";
 import type { Merge } from "./merge.ts";
 import { fanOutOf } from "./tips.ts";
@@ -20,7 +20,7 @@ export type Route =
    */
   | { readonly type: "refused" };
 
-export function routeOf(command: Command): Route {
+export function routeOf(command: CommandSpec): Route {
   const { keys = [], flags, coversCluster } = command;
   if (coversCluster === true) return { type: "anyNode" };
   const { targets, merge } = fanOutOf(command) ?? {};

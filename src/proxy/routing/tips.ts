@@ -1,6 +1,6 @@
 // Interprets the tips of a command without keys or with keys on several shards: which nodes of a cluster receive it,
 // and how their replies combine. The proxy, the library's `command()` and the dashboard's console follow the result.
-import { type Command, policyOf } from "../../commands/row.ts";
+import { type CommandSpec, policyOf } from "../../commands/row.ts";
 import type { Merge } from "./merge.ts";
 
 export interface FanOut {
@@ -26,7 +26,7 @@ const MERGES: Readonly<Record<string, FanOut["merge"]>> = {
 };
 
 /** Returns undefined for a command that one node answers. */
-export function fanOutOf(command: Command | undefined): FanOut | undefined {
+export function fanOutOf(command: CommandSpec | undefined): FanOut | undefined {
   if (command?.onAllNodes !== undefined) return { targets: "nodes", merge: command.onAllNodes };
   const targets = TARGETS[policyOf(command, "request") ?? ""];
   if (targets === undefined) return undefined;

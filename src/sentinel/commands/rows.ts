@@ -1,8 +1,8 @@
 // The command table for sentinel mode: the SENTINEL command, which exists only in this mode, and the regular
 // commands that a sentinel also accepts. A row is one entry of the table.
 import { families } from "../../commands/families.ts";
-import { family } from "../../commands/family.ts";
-import type { Command, Handler } from "../../commands/row.ts";
+import { type Command, family, type RunnableTable } from "../../commands/family.ts";
+import type { Handler } from "../../commands/context.ts";
 import { CommandTable } from "../../commands/table.ts";
 import * as handlers from "./handlers.ts";
 import type { SentinelApi, SentinelHandler } from "./handlers.ts";
@@ -223,7 +223,7 @@ const OVERRIDES: Readonly<Record<string, SentinelHandler>> = {
 /**
  * Builds the sentinel's command table: SENTINEL, plus every regular command whose row has `sentinel: true`.
  */
-export function sentinelTable(sentinel: () => SentinelApi): CommandTable {
+export function sentinelTable(sentinel: () => SentinelApi): RunnableTable {
   const on: Bind = (handler) => (ctx, args, reply) => handler(sentinel(), args, reply, ctx);
   const rowOf = (row: Command, name = row.name): Command => {
     const subcommands = row.subcommands?.map((each) => rowOf(each, `${name}|${each.name}`));

@@ -7,7 +7,8 @@ import { DEFAULT_USER, passwordRules, type User, type Users } from "../../acl/us
 import { byteText, fromUnicode } from "../../base/byte-text.ts";
 import { deniedName, requestDenied, scriptCallDenied } from "../../commands/acl/denials.ts";
 import { describeClient } from "../../commands/connection/client-line.ts";
-import type { AccessControl, Client } from "../../commands/context.ts";
+import type { Client } from "../../commands/client.ts";
+import type { AccessControl } from "../../commands/context.ts";
 import { type Denial, PermissionCheck } from "../../commands/permissions.ts";
 import type { CommandTable } from "../../commands/table.ts";
 import type { Config } from "../../config/config.ts";

@@ -1,6 +1,6 @@
 // Builds the base layer: the engine, the logs, statistics, and the state that decides which requests may run.
 import type { DatabaseScope } from "../../commands/databases.ts";
-import type { CommandTable } from "../../commands/table.ts";
+import type { RunnableTable } from "../../commands/family.ts";
 import type { Config } from "../../config/config.ts";
 import { renameCommands } from "../../config/renamed-commands.ts";
 import { ReplyArena } from "../../engine/arena.ts";
@@ -37,9 +37,9 @@ export interface BaseLayer {
   readonly isOpenedDirectory: boolean;
   readonly log: Log;
   /** The commands under their original names, which ACL rules use. */
-  readonly commands: CommandTable;
+  readonly commands: RunnableTable;
   /** The commands after `rename-command`. */
-  readonly table: CommandTable;
+  readonly table: RunnableTable;
   readonly memory: Memory;
   readonly requests: RequestArena;
   readonly replies: ReplyArena;
@@ -66,7 +66,7 @@ export interface BaseLayer {
 }
 
 /** Throws a StartError if `dir` or the log file is unusable, and a FatalConfigError for an invalid rename. */
-export function createBase(config: Config, commands: CommandTable, isDurable: boolean): BaseLayer {
+export function createBase(config: Config, commands: RunnableTable, isDurable: boolean): BaseLayer {
   const memory = new Memory({ seed: randomWords() });
   const requests = new RequestArena(memory);
   const replies = new ReplyArena(memory);

@@ -1,9 +1,7 @@
 // The identity of a client, and the state that its commands set: user, protocol, flags, subscriptions, transaction
 // and log offsets. `ClientConnection` adds input and output by inheritance, so that a request reads one object.
 import type { User, Users } from "../../acl/users.ts";
-import type { ClientKind } from "../../commands/context.ts";
-import type { SubscriptionKind } from "../../commands/subscriptions.ts";
-import type { TrackingState } from "../../commands/tracking.ts";
+import type { ClientKind, SubscriptionKind, TrackingState } from "../../commands/client.ts";
 import type { Args } from "../../engine/args.ts";
 import { formatClientAddress, formatServerAddress } from "../../io/serving/addresses.ts";
 import type { Connection } from "../../io/sockets.ts";

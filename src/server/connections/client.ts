@@ -1,6 +1,6 @@
 // A client connection: its input, its output, and the state that decides when its requests run.
 import { STATE_REPLY, STATE_REPLY_END, STATE_REPLY_LIMIT } from "../../../assembly/abi.ts";
-import type { Client, ClientBuffers, ClientTraffic } from "../../commands/context.ts";
+import type { Client, ClientBuffers, ClientTraffic } from "../../commands/client.ts";
 import type { ReplyArena } from "../../engine/arena.ts";
 import type { Args } from "../../engine/args.ts";
 import type { RequestArena } from "../../engine/request-memory.ts";

@@ -33,7 +33,7 @@ import {
 import { flagBit } from "../../commands/flags.ts";
 import { replyErrorOf } from "../../commands/long-arguments.ts";
 import { engineRefusal, wrongArity } from "../../commands/refusal.ts";
-import type { Handler } from "../../commands/row.ts";
+import type { Handler } from "../../commands/context.ts";
 import { type Row, UNKNOWN } from "../../commands/table.ts";
 import { chosenEngine } from "../../engine/binary.ts";
 import { registerCommands } from "../../engine/exports.ts";

@@ -2,7 +2,8 @@
 // this node serves the request: one array lookup in the common case, the SlotAuthority otherwise.
 import { STATE_ARGC, STATE_SLOT } from "../../../assembly/abi.ts";
 import { flagBit } from "../../commands/flags.ts";
-import { findKeys, KeyPositions } from "../../commands/getkeys.ts";
+import { findKeys } from "../../commands/getkeys.ts";
+import { KeyPositions } from "../../commands/key-finders.ts";
 import type { CommandTable } from "../../commands/table.ts";
 import type { Args } from "../../engine/args.ts";
 import type { RequestArena } from "../../engine/request-memory.ts";

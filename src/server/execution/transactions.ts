@@ -1,5 +1,6 @@
 // MULTI and WATCH: queues or rejects requests after MULTI, and decides whether EXEC may run them.
-import type { Client, Transactions } from "../../commands/context.ts";
+import type { Client } from "../../commands/client.ts";
+import type { Transactions } from "../../commands/context.ts";
 import type { Args } from "../../engine/args.ts";
 import { abortedBy, ReplyError, TRANSACTION_ABORTED } from "../../resp/errors.ts";
 import { type ClientConnection, connectionOf } from "../connections/client.ts";

@@ -2,7 +2,7 @@
 // after the new listener is open. That is asynchronous, so the client blocks meanwhile.
 import type { Users } from "../../acl/users.ts";
 import type { Administration, ConfigPairs, ConfigSetError } from "../../commands/administration.ts";
-import type { Client } from "../../commands/context.ts";
+import type { Client } from "../../commands/client.ts";
 import { contained } from "../../io/fault-domain.ts";
 import { reasonOf } from "../../io/reason.ts";
 import { isLocal } from "../../io/serving/addresses.ts";

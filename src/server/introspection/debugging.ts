@@ -1,7 +1,7 @@
 // The DEBUG subcommands that affect the node instead of a key.
 import { STATE_LIST_PACKED_THRESHOLD } from "../../../assembly/abi.ts";
 import type { Debugging } from "../../commands/administration.ts";
-import type { Client } from "../../commands/context.ts";
+import type { Client } from "../../commands/client.ts";
 import { blockMs, soon } from "../../io/clock.ts";
 import { MEMORY_CEILING } from "../../engine/ceiling.ts";
 import { OUT_OF_MEMORY } from "../../resp/errors.ts";

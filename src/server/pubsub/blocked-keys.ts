@@ -15,8 +15,8 @@ import {
 import { byteText } from "../../base/byte-text.ts";
 import { hasSlot, type SlotBitmap } from "../../base/slot-bitmap.ts";
 import type { BlockedRequest } from "../../cluster/route.ts";
-import type { Blocking, WaitCondition } from "../../commands/blocking.ts";
-import type { Client, Context } from "../../commands/context.ts";
+import type { Client } from "../../commands/client.ts";
+import type { Blocking, Context, WaitCondition } from "../../commands/context.ts";
 import { flagBit } from "../../commands/flags.ts";
 import type { CommandTable } from "../../commands/table.ts";
 import type { Args } from "../../engine/args.ts";

@@ -3,7 +3,7 @@
 import { CLASS_FIELD, CLASS_HASH, EVENT_FIELD } from "../../../assembly/abi.ts";
 import { bytesOf } from "../../base/byte-text.ts";
 import { joinBytes } from "../../base/copies.ts";
-import type { SubscriptionKind } from "../../commands/subscriptions.ts";
+import type { SubscriptionKind } from "../../commands/client.ts";
 import type { Config } from "../../config/config.ts";
 import { EVENT_CLASSES, EVENT_NAMES } from "../../engine/events.ts";
 import type { EngineEvent, Memory } from "../../engine/memory.ts";

@@ -16,8 +16,8 @@ import {
 import type { PubSubMessage } from "../../cluster/bus/pubsub.ts";
 import type { ClusterState } from "../../cluster/state.ts";
 import type { StreamPosition } from "../../cluster/state/handovers.ts";
-import type { Client } from "../../commands/context.ts";
-import { encodeConfirmation, type PubSub, type SubscriptionKind } from "../../commands/subscriptions.ts";
+import type { Client, SubscriptionKind } from "../../commands/client.ts";
+import { encodeConfirmation, type PubSub } from "../../commands/subscriptions.ts";
 import type { Args } from "../../engine/args.ts";
 import type { Keys } from "../../engine/keys.ts";
 import type { Memory } from "../../engine/memory.ts";

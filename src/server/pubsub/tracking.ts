@@ -6,16 +6,12 @@
 import { CLASS_TRACKED, MAX_KEY_PREFIXES } from "../../../assembly/abi.ts";
 import { bytesOf } from "../../base/byte-text.ts";
 import { clientRow } from "../../commands/connection/rows.ts";
-import type { Client } from "../../commands/context.ts";
+import type { Client, TrackingRequest, TrackingState } from "../../commands/client.ts";
 import { flagBit } from "../../commands/flags.ts";
-import { findKeys, KeyPositions } from "../../commands/getkeys.ts";
+import { findKeys } from "../../commands/getkeys.ts";
+import { KeyPositions } from "../../commands/key-finders.ts";
 import type { CommandTable } from "../../commands/table.ts";
-import {
-  stateAfter,
-  type TrackingState,
-  type Tracking,
-  type TrackingRequest,
-} from "../../commands/tracking.ts";
+import { stateAfter, type Tracking } from "../../commands/tracking.ts";
 import type { Config } from "../../config/config.ts";
 import type { Args } from "../../engine/args.ts";
 import { KeyFilter } from "../../engine/key-filter.ts";

@@ -1,5 +1,5 @@
 // Clients (WAIT, WAITAOF, WAITBUCKET) and internal callers that wait for replicas, for an fsync or for the bucket.
-import type { Client } from "../../commands/context.ts";
+import type { Client } from "../../commands/client.ts";
 import { after, soon } from "../../io/clock.ts";
 import { WAITAOF_WITHOUT_FILE, WAITBUCKET_WITHOUT_BUCKET } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";

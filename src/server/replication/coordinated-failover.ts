@@ -3,7 +3,7 @@
 // accepts writes until the reply, so there are never two masters.
 import type { Users } from "../../acl/users.ts";
 import type { Config } from "../../config/config.ts";
-import type { FailoverRequest } from "../../commands/context.ts";
+import type { FailoverRequest } from "../../commands/replication.ts";
 import { after, soon, type Timer } from "../../io/clock.ts";
 import {
   FAILOVER_FORCE_NEEDS_TARGET,

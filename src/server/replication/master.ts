@@ -2,7 +2,8 @@
 // the chained replicas of a replica.
 import { RDB_VERSION_NEWEST } from "../../../assembly/rdb/format.ts";
 import type { Users } from "../../acl/users.ts";
-import type { Client, ReplicaSetting } from "../../commands/context.ts";
+import type { Client } from "../../commands/client.ts";
+import type { ReplicaSetting } from "../../commands/replication.ts";
 import { soon, steadyMs } from "../../io/clock.ts";
 import { DiskError } from "../../io/disk.ts";
 import {

@@ -3,7 +3,7 @@ import { DEFAULT_USER, type Users } from "../../acl/users.ts";
 import { bytesOf } from "../../base/byte-text.ts";
 import { knownEpochs } from "../../cluster/failover/write-acks/rivals.ts";
 import { isIdentified } from "../../cluster/links.ts";
-import type { Client } from "../../commands/context.ts";
+import type { Client } from "../../commands/client.ts";
 import type { Config } from "../../config/config.ts";
 import { monotonicUs, steadyMs } from "../../io/clock.ts";
 import { contained } from "../../io/fault-domain.ts";

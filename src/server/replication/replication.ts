@@ -1,7 +1,8 @@
 // The entry point to replication: start-up, the timer, and the queries that involve both sides.
 import type { User, Users } from "../../acl/users.ts";
 import { toUnicode } from "../../base/byte-text.ts";
-import type { Client, Replication, Role } from "../../commands/context.ts";
+import type { Client } from "../../commands/client.ts";
+import type { Replication, Role } from "../../commands/replication.ts";
 import type { Config } from "../../config/config.ts";
 import { every, type Timer } from "../../io/clock.ts";
 import type { Backlog } from "../../replication/backlog.ts";

@@ -2,7 +2,7 @@
 import type { IndexBuildState, NodeId } from "../../cluster/bus/message.ts";
 import type { ClusterState } from "../../cluster/state.ts";
 import type { KnownEpochs } from "../../cluster/state/failover.ts";
-import type { Client } from "../../commands/context.ts";
+import type { Client } from "../../commands/client.ts";
 import { randomHex } from "../../io/random.ts";
 import { History } from "../../replication/history.ts";
 import { CommitTracker, type InSyncReplicas, isInSync } from "../../replication/in-sync-replicas.ts";

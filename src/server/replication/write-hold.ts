@@ -8,7 +8,7 @@
 // Expiry, eviction and slot migrations continue. A change of the node's slots or role ends the hold instead.
 import { addSlot, hasSlot } from "../../base/slot-bitmap.ts";
 import { describeNode } from "../../cluster/nodes-conf.ts";
-import type { Client } from "../../commands/context.ts";
+import type { Client } from "../../commands/client.ts";
 import { liveDatabase } from "../../engine/keyspace/staging.ts";
 import { pinnedSlotOf } from "../../engine/pinned-slots.ts";
 import { after, monotonicMs, type Timer } from "../../io/clock.ts";

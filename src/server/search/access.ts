@@ -4,7 +4,7 @@ import { READ, READ_WRITE } from "../../acl/pattern-set.ts";
 import type { Selector } from "../../acl/selector.ts";
 import type { User, Users } from "../../acl/users.ts";
 import { lowerAscii } from "../../base/ascii.ts";
-import type { Client } from "../../commands/context.ts";
+import type { Client } from "../../commands/client.ts";
 import type { CommandTable } from "../../commands/table.ts";
 import type { Visibility } from "../../engine/search/model.ts";
 import { ReplyError } from "../../resp/errors.ts";

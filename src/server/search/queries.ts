@@ -1,6 +1,7 @@
 // Runs the search commands that take a query. In a cluster, a query of database 0 first goes to the module that asks the
 // other nodes. The owner of a pinned database answers alone.
-import type { Client, ExplainCommand, QueryKind, SearchQueries } from "../../commands/context.ts";
+import type { Client } from "../../commands/client.ts";
+import type { ExplainCommand, QueryKind, SearchQueries } from "../../commands/search-indexes.ts";
 import type { Scan } from "../../engine/search/model.ts";
 import { monotonicMs } from "../../io/clock.ts";
 import { LOADING, ReplyError } from "../../resp/errors.ts";

@@ -9,7 +9,7 @@
 // - A user that may not run the command in database 0 sees none of its indexes.
 import { READ, READ_WRITE } from "../../acl/pattern-set.ts";
 import type { User } from "../../acl/users.ts";
-import type { Client } from "../../commands/context.ts";
+import type { Client } from "../../commands/client.ts";
 import type { CommandTable } from "../../commands/table.ts";
 import type { PinnedDatabases } from "../../engine/keyspace/pinned-databases.ts";
 import type { Catalogs } from "../../search/catalog.ts";

@@ -2,7 +2,8 @@
 // database 0 first goes to the module that asks the other nodes. The owner of a pinned database answers alone.
 import { lowerAscii } from "../../base/ascii.ts";
 import { tombstoneOf } from "../../catalog/reconciliation.ts";
-import type { Client, Search } from "../../commands/context.ts";
+import type { Client } from "../../commands/client.ts";
+import type { Search } from "../../commands/search-indexes.ts";
 import type { PinnedDatabases } from "../../engine/keyspace/pinned-databases.ts";
 import { stageOf } from "../../engine/keyspace/staging.ts";
 import type { Memory } from "../../engine/memory.ts";

@@ -3,7 +3,7 @@
 import type { Users } from "../../acl/users.ts";
 import { byteText, bytesOf } from "../../base/byte-text.ts";
 import { servesAllSlots } from "../../cluster/shard-queries/shard-slots.ts";
-import type { Client } from "../../commands/context.ts";
+import type { Client } from "../../commands/client.ts";
 import { writeMatches } from "../../commands/series/listing.ts";
 import { findMatches, type Match } from "../../commands/series/matches.ts";
 import { Output } from "../../commands/series/output.ts";

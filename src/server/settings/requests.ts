@@ -2,7 +2,7 @@
 // CONFIG or ACL command.
 import { DEFAULT_USER, type User, type Users } from "../../acl/users.ts";
 import { supersedes } from "../../catalog/catalog.ts";
-import type { Client } from "../../commands/context.ts";
+import type { Client } from "../../commands/client.ts";
 import type { CommandTable } from "../../commands/table.ts";
 import type { Config } from "../../config/config.ts";
 import { decodeEntry, encodeEntry, isSetting, RESERVATION } from "../../config/shared/entries.ts";

@@ -1,6 +1,6 @@
 // Applies `memory-ceiling`, and makes room when an allocation has failed although its request was admitted. That
 // happens if free memory is fragmented, or if a command creates more data than its request contains.
-import type { Command } from "../../commands/row.ts";
+import type { CommandSpec } from "../../commands/row.ts";
 import type { Config } from "../../config/config.ts";
 import type { Args } from "../../engine/args.ts";
 import type { Ceiling, Shortage } from "../../engine/ceiling.ts";
@@ -47,7 +47,7 @@ export class MemoryCeiling {
   }
 
   /** Returns false if the client's current request might fail even after all keys have been evicted. */
-  mayEvictFor({ decoder }: ClientConnection, { maxGrowth }: Command, args: Args): boolean {
+  mayEvictFor({ decoder }: ClientConnection, { maxGrowth }: CommandSpec, args: Args): boolean {
     if (maxGrowth === undefined) return true;
     const { heapBytes, fixedReserveBytes } = this.#ceiling;
     return maxGrowth(args) * (decoder.at - decoder.start) <= heapBytes - fixedReserveBytes;

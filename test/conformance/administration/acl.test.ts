@@ -3,6 +3,7 @@ import { beforeAll, expect, test } from "bun:test";
 import { isModuleRule } from "../../../src/acl/peer-names.ts";
 import { commandTable } from "../../../src/commands/families.ts";
 import { aclCategories } from "../../../src/commands/row.ts";
+import type { Command } from "../../../src/commands/family.ts";
 import type { Row } from "../../../src/commands/table.ts";
 import type { Client } from "../../support/client.ts";
 import { type Random, seeded } from "../../support/random.ts";
@@ -81,7 +82,8 @@ function requestFor({ fullName, command }: Row, word: () => string, extra = 0): 
   return [...name, ...times(Math.abs(command.arity) - name.length + (command.arity < 0 ? extra : 0), word)];
 }
 
-const isRunnable = ({ command, subcommands }: Row) => subcommands.length === 0 || command.run !== undefined;
+const isRunnable = ({ command, subcommands }: Row<Command>) =>
+  subcommands.length === 0 || command.run !== undefined;
 
 const randomUser = (random: Random, ...first: Words): Words[] => [
   ["ACL", "SETUSER", "u", "reset", "on", "nopass", ...first],

@@ -2,6 +2,7 @@
 // and unknown names.
 import { beforeAll } from "bun:test";
 import { commandTable } from "../../../src/commands/families.ts";
+import type { Command } from "../../../src/commands/family.ts";
 import type { Row } from "../../../src/commands/table.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import type { Random } from "../../support/random.ts";
@@ -14,7 +15,7 @@ import { mixCase, value } from "../harness/values.ts";
 
 const scope = fileScope();
 let leaves: Row[];
-let containers: Row[];
+let containers: Row<Command>[];
 /** The commands for which a request can have the wrong number of arguments. */
 let withArityErrors: Row[];
 

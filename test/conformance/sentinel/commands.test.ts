@@ -1,7 +1,7 @@
 // Compares a slotmesh Sentinel with a Redis Sentinel that monitors the same master: the replies to the same
 // commands, the command table and the INFO fields.
 import { beforeAll, describe, expect, test } from "bun:test";
-import type { Command } from "../../../src/commands/row.ts";
+import type { CommandSpec } from "../../../src/commands/row.ts";
 import { parseSyntax } from "../../../src/commands/syntax.ts";
 import { sentinelTable } from "../../../src/sentinel/commands/rows.ts";
 import { fileScope } from "../../support/cleanup.ts";
@@ -125,7 +125,14 @@ describe("the command table", () => {
       expect(own.arity, row.name).toBe(row.arity);
       expect(namesOf(own.subcommands ?? []), row.name).toEqual(namesOf(row.subcommands ?? []));
       for (const sub of row.subcommands ?? []) {
-        const metadataOf = ({ arity, flags, since, complexity, syntax, deprecated }: Command): unknown => ({
+        const metadataOf = ({
+          arity,
+          flags,
+          since,
+          complexity,
+          syntax,
+          deprecated,
+        }: CommandSpec): unknown => ({
           arity,
           flags,
           since,

@@ -2,6 +2,7 @@
 // is not, and the result of EXEC.
 import { describe, expect, test } from "bun:test";
 import { commandTable } from "../../../src/commands/families.ts";
+import type { Command } from "../../../src/commands/family.ts";
 import type { Row } from "../../../src/commands/table.ts";
 import { Client } from "../../support/client.ts";
 import { eventually } from "../../support/eventually.ts";
@@ -142,7 +143,7 @@ const UNSUPPORTED = TESTED_RUNTIME === "node" ? "memory|purge" : "";
 /** slotmesh refuses these commands with its own error, because it loads no modules. */
 const MODULE_COMMANDS = /^module\|(un)?load/;
 
-const isSent = ({ fullName, command }: Row): boolean =>
+const isSent = ({ fullName, command }: Row<Command>): boolean =>
   command.run !== undefined &&
   !EXCLUDED.test(fullName) &&
   !MODULE_COMMANDS.test(fullName) &&

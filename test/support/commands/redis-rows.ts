@@ -1,15 +1,9 @@
 // Converts redis-server's COMMAND and COMMAND DOCS replies to entries (rows) of slotmesh's command table. A
 // row describes its arguments in the compact text notation that syntax.ts parses.
 import { type Flag, printedFlags } from "../../../src/commands/flags.ts";
-import { type Family, family } from "../../../src/commands/family.ts";
-import {
-  aclCategories,
-  type AclCategory,
-  type Command,
-  type Group,
-  type KeyFlag,
-  type KeySpec,
-} from "../../../src/commands/row.ts";
+import { type Command, type Family, family } from "../../../src/commands/family.ts";
+import type { KeyFlag, KeySpec } from "../../../src/commands/keyspec.ts";
+import { aclCategories, type AclCategory, type Group } from "../../../src/commands/row.ts";
 import { categoriesOf } from "../../../src/commands/categories.ts";
 import { typeOfName } from "../../../src/commands/syntax.ts";
 import type { Client } from "../client.ts";

@@ -3,10 +3,11 @@
 import { RDB_VERSION_NEWEST } from "../../../assembly/rdb/format.ts";
 import * as abi from "../../../assembly/abi.ts";
 import * as codes from "../../../assembly/status.ts";
-import type { Client, Context, Server } from "../../../src/commands/context.ts";
+import type { Client } from "../../../src/commands/client.ts";
+import type { Context, Handler, Server } from "../../../src/commands/context.ts";
 import { commandTable } from "../../../src/commands/families.ts";
 import { engineRefusal } from "../../../src/commands/refusal.ts";
-import type { Command, Handler } from "../../../src/commands/row.ts";
+import type { Command } from "../../../src/commands/family.ts";
 import { UNKNOWN } from "../../../src/commands/table.ts";
 import { ReplyArena } from "../../../src/engine/arena.ts";
 import { Args } from "../../../src/engine/args.ts";

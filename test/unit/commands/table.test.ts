@@ -3,15 +3,16 @@
 import { expect, test } from "bun:test";
 import { family, keyAt, keysAfter, keysCounted, keysFrom } from "../../../src/commands/family.ts";
 import { flagBit } from "../../../src/commands/flags.ts";
-import { findKeys, KeyPositions } from "../../../src/commands/getkeys.ts";
+import { findKeys } from "../../../src/commands/getkeys.ts";
+import { KeyPositions } from "../../../src/commands/key-finders.ts";
 import { findSetKey } from "../../../src/commands/string/set.ts";
 import { notFound, wrongArity } from "../../../src/commands/refusal.ts";
-import type { Command } from "../../../src/commands/row.ts";
+import type { CommandSpec } from "../../../src/commands/row.ts";
 import { CommandTable, UNKNOWN } from "../../../src/commands/table.ts";
 import { TextArgs } from "../../support/engine/text-args.ts";
 
 const plain = { flags: [], since: "1.0.0", summary: "For a test." } as const;
-const row = (name: string, arity: number, more: Partial<Command> = {}): Command => ({
+const row = (name: string, arity: number, more: Partial<CommandSpec> = {}): CommandSpec => ({
   ...plain,
   name,
   arity,

@@ -2,7 +2,8 @@
 import { OperatorError } from "../../../client/errors.ts";
 import { policyOf } from "../../../commands/row.ts";
 import { commandTable } from "../../../commands/families.ts";
-import { findKeysBySpecs, KeyPositions } from "../../../commands/getkeys.ts";
+import { findKeysBySpecs } from "../../../commands/getkeys.ts";
+import { KeyPositions } from "../../../commands/key-finders.ts";
 import { type Row, UNKNOWN } from "../../../commands/table.ts";
 import type { Args } from "../../../engine/args.ts";
 import { parseControlRecord } from "../../../migration/control-records.ts";

@@ -1,7 +1,8 @@
 // Runs a request of `command()` on a cluster. A request for data goes through a pool of the proxy. Any other request
 // administers the nodes, so its tips decide whether it runs on all nodes, on all masters or on one master.
 import { isReplica } from "../../../cluster/node.ts";
-import { findKeys, KeyPositions } from "../../../commands/getkeys.ts";
+import { findKeys } from "../../../commands/getkeys.ts";
+import { KeyPositions } from "../../../commands/key-finders.ts";
 import type { Row } from "../../../commands/table.ts";
 import { pinnedSlotOf } from "../../../engine/pinned-slots.ts";
 import { commandsOf } from "../../../proxy/commands.ts";

@@ -1,6 +1,6 @@
 // For some commands, options determine the keys or the access to them. The permission check is valid only if
 // the shard parses these options as the proxy does.
-import { type KeyFinder, KeyPositions, WordsFrom } from "../../../commands/getkeys.ts";
+import { type KeyFinder, KeyPositions, WordsFrom } from "../../../commands/key-finders.ts";
 import type { Args } from "../../../engine/args.ts";
 
 /** Redis compares an option only up to its first NUL byte, so it accepts `STORE\0x` as STORE. */

@@ -2,7 +2,8 @@
 // - A message does not overtake a rejected write, which the proxy will repeat.
 // - A slow script does not hold up the other clients of a shared connection.
 import { bytesOf } from "../../../base/byte-text.ts";
-import type { Client, Pipelines } from "../../../commands/context.ts";
+import type { Client } from "../../../commands/client.ts";
+import type { Pipelines } from "../../../commands/context.ts";
 import type { CommandTable } from "../../../commands/table.ts";
 import { BUSY_PUSH, MESSAGE_OUT_OF_ORDER } from "../../../resp/bound-connection.ts";
 import { ReplyError, SYNTAX } from "../../../resp/errors.ts";

@@ -2,7 +2,7 @@
 // clients of the others. A proxy keeps one bound connection to the owner for that. The node stores nothing about the
 // proxies' clients. resp/bound-connection.ts lists the messages.
 import { bytesOf } from "../../../base/byte-text.ts";
-import type { Client } from "../../../commands/context.ts";
+import type { Client } from "../../../commands/client.ts";
 import { steadyMs } from "../../../io/clock.ts";
 import { RELAY_NOT_READY, RELAY_PUSH, RELAY_SILENCE_MS } from "../../../resp/bound-connection.ts";
 import { SYNTAX } from "../../../resp/errors.ts";

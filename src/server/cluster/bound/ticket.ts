@@ -1,6 +1,6 @@
 // The ticket with which a bound connection's state reaches the next owner of its database. It is JSON with one
 // character per byte. Any client can send a ticket, so it grants no permission.
-import type { SubscriptionKind } from "../../../commands/subscriptions.ts";
+import type { SubscriptionKind } from "../../../commands/client.ts";
 import { ReplyError } from "../../../resp/errors.ts";
 import type { SavedWatch } from "../../execution/watches.ts";
 

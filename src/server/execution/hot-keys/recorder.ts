@@ -1,6 +1,7 @@
 // Attributes the duration and the bytes of each call to its keys, in equal parts.
 import { hasSlot } from "../../../base/slot-bitmap.ts";
-import { findKeys, KeyPositions } from "../../../commands/getkeys.ts";
+import { findKeys } from "../../../commands/getkeys.ts";
+import { KeyPositions } from "../../../commands/key-finders.ts";
 import type { HotKeyOptions } from "../../../commands/hot-keys.ts";
 import { randomFraction, randomWords } from "../../../io/random.ts";
 import type { ClientConnection } from "../../connections/client.ts";

@@ -3,7 +3,7 @@
 // - One request is prepared at a time. For EXEC, that is the first queued request that needs it.
 // - Other requests that need a preparation wait their turn, and so do writes to the preparation's locked key.
 // - A result that has become invalid, for example through a script, is ignored: the command does the work itself.
-import type { Command } from "../../../commands/row.ts";
+import type { Command } from "../../../commands/family.ts";
 import { chosenEngine } from "../../../engine/binary.ts";
 import { monotonicUs } from "../../../io/clock.ts";
 import { afterReplies } from "../../../io/output/write-batch.ts";

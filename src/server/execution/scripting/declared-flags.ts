@@ -1,7 +1,7 @@
 // The effective command flags of a request. A script's shebang or a function's flags declare whether it
 // writes, allocates or accepts stale data. Without a declaration, the command's own flags apply.
 import { flagBit } from "../../../commands/flags.ts";
-import type { Command } from "../../../commands/row.ts";
+import type { CommandSpec } from "../../../commands/row.ts";
 import { ReplyError } from "../../../resp/errors.ts";
 import type { Catalogue } from "../../../scripting/functions/catalogue.ts";
 import type { Script } from "../../../scripting/scripts.ts";
@@ -17,7 +17,7 @@ interface DeclaredFlagsParts extends Parts<"args" | "table"> {
 
 export class DeclaredFlags {
   /** By command id. Rows have many different shapes, which makes reading their properties slow. */
-  readonly #runs: readonly Command["runs"][];
+  readonly #runs: readonly CommandSpec["runs"][];
 
   constructor(private readonly parts: DeclaredFlagsParts) {
     this.#runs = parts.table.rows.map(({ command }) => command.runs);
@@ -39,7 +39,7 @@ export class DeclaredFlags {
     );
   }
 
-  #declared(runs: NonNullable<Command["runs"]>): ReadonlySet<ScriptFlag> | undefined {
+  #declared(runs: NonNullable<CommandSpec["runs"]>): ReadonlySet<ScriptFlag> | undefined {
     const { args, functions, scripting } = this.parts;
     if (runs === "digest") return scripting.find(args.view(1))?.flags;
     if (runs === "function") return functions.catalogue.find(args.latin1(1))?.flags;

@@ -1,6 +1,5 @@
 // The node's function libraries.
-import type { Context } from "../../../commands/context.ts";
-import type { Functions, RestorePolicy, RunningFunction } from "../../../commands/scripts.ts";
+import type { Context, Functions, RestorePolicy, RunningFunction } from "../../../commands/context.ts";
 import type { Rdb } from "../../../engine/rdb.ts";
 import { monotonicMs } from "../../../io/clock.ts";
 import { RdbError } from "../../../rdb/errors.ts";

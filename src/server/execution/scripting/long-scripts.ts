@@ -7,7 +7,7 @@
 //
 // A script that cannot be suspended (inside EXEC, for example) fails after twice the threshold instead,
 // unless it has written.
-import type { RunningFunction } from "../../../commands/scripts.ts";
+import type { RunningFunction } from "../../../commands/context.ts";
 import { soon, steadyMs } from "../../../io/clock.ts";
 import {
   busyWith,

@@ -1,7 +1,8 @@
 // Refuses the commands of a script that would see this node's keys, although its client expects those of all shards.
 // This applies only to the connections that are marked as sharded (resp/sharded-connection.ts).
 import { readOptions } from "../../../commands/generic/scan.ts";
-import { findKeys, KeyPositions } from "../../../commands/getkeys.ts";
+import { findKeys } from "../../../commands/getkeys.ts";
+import { KeyPositions } from "../../../commands/key-finders.ts";
 import { coversKeyspace } from "../../../commands/row.ts";
 import { hasFixedSlot, readPattern } from "../../../commands/sort/pattern.ts";
 import { readSort } from "../../../commands/sort/request.ts";

@@ -13,7 +13,7 @@ import {
 } from "../../../../assembly/abi.ts";
 import { RDB_VERSION } from "../../../../assembly/rdb/format.ts";
 import { bitmapOf, type SlotBitmap } from "../../../base/slot-bitmap.ts";
-import type { Client } from "../../../commands/context.ts";
+import type { Client } from "../../../commands/client.ts";
 import type { Config } from "../../../config/config.ts";
 import { importingDatabase, inStage, liveDatabase } from "../../../engine/keyspace/staging.ts";
 import { monotonicUs } from "../../../io/clock.ts";

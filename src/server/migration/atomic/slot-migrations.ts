@@ -30,7 +30,7 @@ import type { ClusterNode } from "../../../cluster/node.ts";
 import type { SlotMove } from "../../../cluster/requests/atomic-migration.ts";
 import { outcomeOf, checkCanExport, checkCanImport } from "../../../cluster/requests/ownership-transfer.ts";
 import { parseInteger, parseSlot } from "../../../cluster/requests/request.ts";
-import type { Client } from "../../../commands/context.ts";
+import type { Client } from "../../../commands/client.ts";
 import type { SlotMigrationJob, SlotMigrationPhase, SlotMigrations } from "../../../commands/migration.ts";
 import type { CommandTable } from "../../../commands/table.ts";
 import type { Config } from "../../../config/config.ts";

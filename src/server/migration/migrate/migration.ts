@@ -2,7 +2,7 @@
 // the target has replied, the acknowledged keys are deleted together, as by DEL.
 import { RDB_VERSION } from "../../../../assembly/rdb/format.ts";
 import type { NodeTls } from "../../connections/tls.ts";
-import type { Client } from "../../../commands/context.ts";
+import type { Client } from "../../../commands/client.ts";
 import type { MigrateRequest, Migration } from "../../../commands/migration.ts";
 import type { MovingKeys } from "../../../engine/moving-keys.ts";
 import { RequestWriter } from "../../../resp/request-writer.ts";

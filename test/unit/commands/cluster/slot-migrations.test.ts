@@ -2,10 +2,9 @@
 // error texts follow Valkey 9 and Redis 8.4.
 import { describe, expect, test } from "bun:test";
 import type { SlotMigrationJob, SlotMigrations } from "../../../../src/commands/migration.ts";
-import type { Context } from "../../../../src/commands/context.ts";
+import type { Context, Handler } from "../../../../src/commands/context.ts";
 import { commandTable } from "../../../../src/commands/families.ts";
 import { wrongArity } from "../../../../src/commands/refusal.ts";
-import type { Handler } from "../../../../src/commands/row.ts";
 import type { Args } from "../../../../src/engine/args.ts";
 import { ReplyError } from "../../../../src/resp/errors.ts";
 import { Reply } from "../../../../src/resp/reply.ts";
