@@ -11,9 +11,9 @@ test("CLIENT SETINFO values appear in CLIENT LIST and survive RESET", () => {
   expect(peer.ask("CLIENT", "SETINFO", "lib-name", "redis-py")).toBe("+OK\r\n");
   expect(peer.ask("CLIENT", "SETINFO", "LIB-VER", "5.0.1")).toBe("+OK\r\n");
   peer.must("RESET");
-  expect(peer.ask("CLIENT", "LIST")).toContain(" resp=2 lib-name=redis-py lib-ver=5.0.1\n");
+  expect(peer.ask("CLIENT", "LIST")).toContain(" resp=2 lib-name=redis-py lib-ver=5.0.1 ");
   expect(peer.ask("CLIENT", "SETINFO", "lib-name", "")).toBe("+OK\r\n");
-  expect(peer.ask("CLIENT", "INFO")).toContain(" lib-name= lib-ver=5.0.1\n");
+  expect(peer.ask("CLIENT", "INFO")).toContain(" lib-name= lib-ver=5.0.1 ");
 });
 
 test("CLIENT SETINFO rejects a value with spaces and an unknown option with Redis's errors", () => {
