@@ -135,7 +135,8 @@ export class PermissionCheck {
     const denial = selector.databases && this.#databaseDenial(selector.databases, database, row, args);
     if (denial !== undefined) return denial;
     const isAlwaysAllowed = (this.table.flags[row.id]! & flagBit.no_auth) !== 0;
-    if (!isAlwaysAllowed && !allowsCommand(selector, row.id, args)) return COMMAND_DENIED;
+    const isAllowed = isAlwaysAllowed || allowsCommand(selector, row.id, args);
+    if (!isAllowed && row.command.needsNoPermission?.(args) !== true) return COMMAND_DENIED;
     const wrapped = wrappedRow(this.table, row, args);
     if (wrapped !== undefined && !allowsCommand(selector, wrapped.id, args))
       return { ...COMMAND_DENIED, wrapped: wrapped.fullName };

@@ -121,6 +121,8 @@ export interface CommandSpec {
   readonly equivalents?: readonly string[];
   /** Returns the full name of another command that the request runs. The user needs the permission for both. */
   readonly wraps?: (args: Args) => string | undefined;
+  /** True for a request that a user may send without the permission for the command. */
+  readonly needsNoPermission?: (args: Args) => boolean;
   /** The version of Redis, or of the module if the command has the flag `module`. */
   readonly since: string;
   /** Starts with the big-O formula, if one applies. Like all prose in a row, it is never a peer's text. */

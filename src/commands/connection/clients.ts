@@ -54,6 +54,15 @@ export function setLibraryInfo(client: WithLibrary, args: Args): void {
   client[field] = value;
 }
 
+/**
+ * These attributes work only after SELECT of a pinned database, and a ticket restores only what its user may request.
+ * The relay is not among them, because it reaches the clients of other proxies.
+ */
+const OWN_BINDING = [BIND_ATTRIBUTE, LINK_ATTRIBUTE, ORDER_ATTRIBUTE, RESUME_ATTRIBUTE, TERMS_ATTRIBUTE];
+
+export const concernsOwnBinding = (args: Args): boolean =>
+  args.count === 4 && OWN_BINDING.some((attribute) => args.equals(2, attribute));
+
 export function setInfo(ctx: Context, args: Args, reply: Reply): void {
   const { bindings } = ctx.server;
   if (args.equals(2, RESUME_ATTRIBUTE)) return bindings.resume(ctx.client, args.latin1(3), reply);

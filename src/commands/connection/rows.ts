@@ -177,6 +177,7 @@ export const clientRow: Command = {
       tips: ["request_policy:all_nodes", "response_policy:all_succeeded"],
       summary: "Records the name or version of the client library.",
       usesConnectionState: true,
+      needsNoPermission: client.concernsOwnBinding,
       run: client.setInfo,
     },
     {

@@ -18,8 +18,9 @@ import { errorText, ignoreReply, isError, ReplyCollector, type ReplyReceiver } f
 const RETRY_MS = 100;
 const PROBE_INTERVAL_MS = 2000;
 const UNSUPPORTED = /^(ERR|NOPERM|NOAUTH) /;
+/** An owner of protocol level 1 binds a connection only for a user with that permission. */
 const CANNOT_BIND = new ReplyError(
-  "NOPERM a pinned database needs CLIENT SETINFO: add +client|setinfo to the user that logs in to the nodes",
+  "NOPERM the owner of the pinned database runs the previous release: upgrade it, or add +client|setinfo to the user that logs in to the nodes",
 );
 
 interface Step {

@@ -83,10 +83,36 @@ scenario("an owner below protocol level 1 serves no client", async (sim) => {
   await expect(readThrough(proxy)).rejects.toThrow("too old for a rolling upgrade");
 });
 
-scenario("a proxy that may not bind a connection serves no client", async (sim) => {
-  const { owner, proxy } = await startBoth(sim, usersWith("db=2"));
-  await owner.must("ACL", "SETUSER", "default", "-client|setinfo");
-  await expect(readThrough(proxy)).rejects.toThrow("add +client|setinfo");
+scenario("a proxy without CLIENT SETINFO follows a database that moves", async (sim) => {
+  const { cluster, owner, other, proxy } = await startBoth(sim, usersWith("db=2"));
+  for (const server of cluster.servers) await server.must("ACL", "SETUSER", "default", "-client|setinfo");
+  const [subscriber, client] = [await proxy.connect(2, 3), await proxy.connect(2)];
+  await subscriber.must("SUBSCRIBE", "news");
+  await run(client, "SET own 1, WAIT 0 0");
+  await migrateSlot(sim, owner, other, SLOT);
+  await client.mustAll([
+    ["INCR", "own"],
+    ["PUBLISH", "news", "moved"],
+  ]);
+  await sim.sleep(1000);
+  expect(subscriber.pushes.at(-1)).toEqual(["message", "news", "moved"]);
+  expect(await readThrough(proxy)).toBe("2");
+});
+
+scenario("binding a connection gives its user no further access", async (sim) => {
+  const { owner } = await startBoth(sim, usersWith("db=2"));
+  await owner.must("ACL", "SETUSER", "narrow", "on", "nopass", "db=0,2", "+select");
+  const client = await owner.connect();
+  const setInfo = (...words: string[]): Promise<unknown> => client.call("CLIENT", "SETINFO", ...words);
+  await client.must("AUTH", "narrow", "x");
+  expect(await client.call("SELECT", 1)).toStartWith("-NOPERM");
+  expect(await setInfo("SLOTMESH-BIND", "yes")).toStartWith("-ERR only a connection that has selected");
+  await client.must("SELECT", 2);
+  expect(await setInfo("SLOTMESH-BIND", "yes")).toBe("OK");
+  for (const attribute of ["SLOTMESH-RELAY", "SLOTMESH-SCRIPT-USER", "LIB-NAME"])
+    expect(await setInfo(attribute, "join")).toStartWith("-NOPERM");
+  const ticket = { database: 2, handover: "", positions: null, subscriptions: [["channel", "news"]] };
+  expect(await setInfo("SLOTMESH-RESUME", JSON.stringify({ ...ticket, watches: [] }))).toStartWith("-NOPERM");
 });
 
 scenario("the proxy lets only a user who may read all keys select time series by labels", async (sim) => {
