@@ -1,5 +1,4 @@
 // The record that is kept for each known cluster node, including the local node, and helpers for its flags.
-import { PREVIOUS_LEVEL } from "../base/protocol-level.ts";
 import { emptyBitmap, type SlotBitmap } from "../base/slot-bitmap.ts";
 import {
   FLAG_FAIL,
@@ -72,8 +71,6 @@ export interface ClusterNode {
   indexes: IndexBuildState | undefined;
   /** According to the node's last heartbeat. */
   dialect: BusDialect;
-  /** According to the last heartbeat of a slotmesh peer. */
-  protocolLevel: number;
   /** Replica: the id of its master, which may not be a known node yet. */
   masterId: NodeId | null;
   configEpoch: number;
@@ -210,7 +207,6 @@ export function createNode(id: NodeId, ordinal: number, flags: number, nowMs: nu
     settingsVersion: undefined,
     indexes: undefined,
     dialect: "redis7.0",
-    protocolLevel: PREVIOUS_LEVEL,
     configEpoch: 0,
     slots: NO_SLOTS,
     areSlotsShared: true,

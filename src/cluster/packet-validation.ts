@@ -1,6 +1,7 @@
 // Validates cluster bus packets before the state machine handles them. Values from a packet may be saved to
 // nodes.conf, so they must be safe to write there and to parse again. An invalid packet is rejected and its
 // link is closed.
+import { PREVIOUS_LEVEL, TOO_OLD } from "../base/protocol-level.ts";
 import type { BusMessage } from "./bus/message.ts";
 import type { ClusterState } from "./state.ts";
 
@@ -34,8 +35,11 @@ export function validatePacket(
     return `epoch ${invalidEpoch} is too far ahead of the current epoch ${state.currentEpoch}`;
   if (header.port === 0 || header.busPort === 0) return "the sender's port or bus port is 0";
   if (!isAddress(header.ip)) return "invalid sender address";
-  if ("extensions" in body && !isHostname(body.extensions.hostname ?? "")) return "invalid sender hostname";
-  return undefined;
+  if (!("extensions" in body)) return undefined;
+  const { attributes, hostname = "" } = body.extensions;
+  // Redis, Valkey and protocol level 1 announce no level, and neither does the first heartbeat to an unknown peer.
+  if ((attributes?.protocolLevel ?? PREVIOUS_LEVEL) < PREVIOUS_LEVEL) return `the peer ${TOO_OLD}`;
+  return isHostname(hostname) ? undefined : "invalid sender hostname";
 }
 
 /**

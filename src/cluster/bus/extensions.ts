@@ -110,7 +110,7 @@ function decodeAttribute(type: number, payload: Uint8Array): Attributes | undefi
     case EXTENSION_TYPES.clientTlsPort:
       return number === 0 ? undefined : { clientTlsPort: number };
     case EXTENSION_TYPES.protocolLevel:
-      return number === 0 ? undefined : { protocolLevel: number };
+      return { protocolLevel: number };
     case EXTENSION_TYPES.availabilityZone:
       return text === "" ? undefined : { availabilityZone: text };
     case EXTENSION_TYPES.settingsVersion:

@@ -3,7 +3,7 @@
 //
 // A peer receives only the extensions that its kind of server knows. Redis 7.0 logs a warning for each unknown
 // extension, and Redis 8 would take Valkey's client IPv4 address for the cluster's internal secret.
-import { PREVIOUS_LEVEL, PROTOCOL_LEVEL } from "../../base/protocol-level.ts";
+import { PROTOCOL_LEVEL } from "../../base/protocol-level.ts";
 import { type Attributes, FLAG_LIGHT_HEADER, type Header } from "../bus/message.ts";
 import { type BusDialect, type ClusterNode, isMaster } from "../node.ts";
 import type { ClusterState } from "../state.ts";
@@ -83,7 +83,6 @@ export function applyAttributes(
   if (sender.settingsVersion !== attributes?.settingsVersion) step.pending.routes = true;
   sender.settingsVersion = attributes?.settingsVersion;
   sender.indexes = attributes?.indexes;
-  sender.protocolLevel = attributes?.protocolLevel ?? PREVIOUS_LEVEL;
   const shardId = attributes?.shardId;
   if (shardId === undefined) return;
   if (shardId !== sender.shardId && sender.id === step.state.myself.masterId) step.saveSoon();

@@ -1,5 +1,6 @@
 // Tests which bus extensions each kind of peer is sent, and the shard ID in nodes.conf.
 import { expect, test } from "bun:test";
+import { PREVIOUS_LEVEL, TOO_OLD } from "../../../../src/base/protocol-level.ts";
 import { decodeExtensions, encodeExtensions } from "../../../../src/cluster/bus/extensions.ts";
 import { type Extensions, FLAG_LIGHT_HEADER, FLAG_MASTER } from "../../../../src/cluster/bus/message.ts";
 import { formatNodesConf } from "../../../../src/cluster/nodes-conf.ts";
@@ -23,15 +24,18 @@ test.each<[string, Extensions, number, unknown]>([
   expect<unknown>("gossip" in body && body.extensions.attributes).toEqual(expected);
 });
 
-test("a peer has the protocol level of its last heartbeat, and level 1 without one", () => {
-  const node = new ScriptedNode(THREE_MASTERS);
-  const levels = [{ protocolLevel: 300 }, {}].map((attributes) => {
-    const encoded = encodeExtensions({ attributes, readsCompact: true });
-    const extensions = decodeExtensions(Buffer.concat(encoded), encoded.length)!;
-    node.receive(B, { type: "ping", gossip: [], extensions });
-    return node.state.nodes.get(B)!.protocolLevel;
-  });
-  expect(levels).toEqual([300, 1]);
+test.each([
+  [PREVIOUS_LEVEL - 1, false],
+  [PREVIOUS_LEVEL, true],
+  [undefined, true],
+  [256, true],
+])("a heartbeat with the protocol level %p is answered: %p", (protocolLevel, isAnswered) => {
+  const attributes = protocolLevel === undefined ? {} : { protocolLevel };
+  const encoded = encodeExtensions({ attributes, readsCompact: true });
+  const extensions = decodeExtensions(Buffer.concat(encoded), encoded.length)!;
+  const effects = new ScriptedNode(THREE_MASTERS).receive(B, { type: "ping", gossip: [], extensions });
+  expect(effects.some(({ type }) => type === "send")).toBe(isAnswered);
+  expect(effects.some((effect) => effect.type === "log" && effect.text.includes(TOO_OLD))).toBe(!isAnswered);
 });
 
 test("every PONG of a replica to Redis 8 has a shard ID", () => {
