@@ -12,6 +12,8 @@ import type { Member } from "./formation.ts";
 
 /** Starts that may fail after a crash, about a minute in all. Another socket may briefly use the node's port. */
 const MAX_STARTS = 10;
+/** A node that crashes this often without answering in between cannot start. */
+const MAX_CRASHES = 4;
 const NO_LOG = { notice() {}, warn() {} };
 
 interface NodeOwner {
@@ -49,6 +51,7 @@ export class NodeProcesses {
     const unsent = [...messages];
     /** Above 0 only from a crash until the node responds again. */
     let startsLeft = 0;
+    let crashCount = 0;
     const process: SupervisedProcess = new SupervisedProcess(
       {
         name: `node ${node.port}`,
@@ -63,11 +66,12 @@ export class NodeProcesses {
         },
         onStart: async (child) => {
           node.child = child;
-          if (owner.phase() === "running" && (await this.#untilRunning(node))) startsLeft = 0;
+          if (owner.phase() === "running" && (await this.#untilRunning(node))) startsLeft = crashCount = 0;
           onStart();
         },
         shouldRestart: (ending) => {
-          startsLeft = isCrash(ending) ? MAX_STARTS : startsLeft - 1;
+          if (isCrash(ending)) startsLeft = ++crashCount < MAX_CRASHES ? MAX_STARTS : 0;
+          else startsLeft--;
           return this.#onExit(node, ending, startsLeft > 0);
         },
       },
