@@ -43,3 +43,8 @@ export const MAX_TERMS = 64;
 export const IN_SCRIPT = " script: ";
 /** The node appends this to an error that a script returns, and the proxy removes it. */
 export const SCRIPT_ERROR_MARK = `${IN_SCRIPT}returned`;
+/** The errors after which a cluster's pool may send a request again. Only these get the mark on a sharded connection. */
+export const RETRIED_ERROR = /^(MOVED|ASK|TRYAGAIN|CLUSTERDOWN|LOADING|MASTERDOWN) /;
+
+export const withoutScriptMark = (error: string): string =>
+  error.endsWith(SCRIPT_ERROR_MARK) ? error.slice(0, -SCRIPT_ERROR_MARK.length) : error;

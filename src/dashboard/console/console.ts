@@ -107,8 +107,10 @@ export async function runLine(
     const reply = await exchanges[0]!.catch(() => "");
     const redirect = reply.startsWith("-") ? parseRedirect(reply.slice(1, -2)) : undefined;
     const owners = redirect === undefined ? [] : ownersOf([redirect.slot], nodes);
-    // A script on the slot's owner may have returned the redirect itself, and must not run twice.
-    const mayHaveRun = line.row?.command.runs !== undefined && owners[0] === chosen[0];
+    // A script may have returned the redirect itself, and must not run twice.
+    const mayHaveRun =
+      line.row?.command.runs !== undefined &&
+      (line.keys.length === 0 || route(line, monitor.kind, nodes, undefined, database).includes(chosen[0]!));
     if (owners.length > 0 && !mayHaveRun) {
       if (owners.some(needsConfirmation)) return confirmationOf(line, owners, confirmedIds);
       return await askPool(owners, redirect!.slot, chosen[0]);

@@ -16,8 +16,6 @@ export interface Exchange {
   readonly reply: Promise<Uint8Array>;
   /** True if the request could not finish at once, for example because of CLIENT PAUSE or `slowOn`. */
   readonly isWaiting: boolean;
-  /** Returns false until the command has run, and if the node has rejected or redirected it. */
-  hasRun(): boolean;
 }
 
 /**
@@ -34,7 +32,6 @@ export function exchange(
   const { clients, domain, layers } = node.responsive;
   useDatabase(database, layers.base.databaseScope, layers.base.keys);
   let isWaiting = false;
-  let traffic: ClientConnection["traffic"] | undefined;
   const reply = new Promise<Uint8Array>((resolve, reject) => {
     const reader = new ReplyReader();
     let isAnswered = false;
@@ -56,7 +53,6 @@ export function exchange(
       client.recordLogOffsets(layers.connections.logs); // WAIT then covers all earlier writes
       if (ignoresFaults) layers.execution.faults.exempt.add(client);
       connection.handler = client;
-      traffic = client.traffic;
       client.received(request);
       // The caller must learn now whether the request blocks.
       if (client.state.kind === "deferred") layers.execution.preparations.runAll();
@@ -65,5 +61,5 @@ export function exchange(
     domain.run(run, undefined, undefined);
     writeBatch.flush();
   });
-  return { reply, isWaiting, hasRun: () => (traffic?.commands ?? 0) > 0 };
+  return { reply, isWaiting };
 }

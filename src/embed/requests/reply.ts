@@ -1,6 +1,7 @@
 // Decodes and merges the RESP2 replies of `command()`. Unlike ReplyReader, the decoder loses no bytes and no digits.
 import { byteText, toUnicode } from "../../base/byte-text.ts";
 import { type Merge, Merger } from "../../proxy/routing/merge.ts";
+import { withoutScriptMark } from "../../resp/bound-connection.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import type { CommandReply } from "../api.ts";
 
@@ -15,7 +16,7 @@ export function decodeReply(bytes: Uint8Array): CommandReply {
     const [type, line] = [String.fromCharCode(bytes[at]!), byteText(bytes, start, end)];
     at = end + 2;
     if (type === "+") return textOrBytes(bytes.subarray(start, end));
-    if (type === "-") return new ReplyError(toUnicode(line));
+    if (type === "-") return new ReplyError(toUnicode(withoutScriptMark(line)));
     const number = Number(line);
     if (type === ":") return Number.isSafeInteger(number) ? number : BigInt(line);
     if (number < 0) return null;

@@ -1,6 +1,6 @@
 // A request on a pinned database. It keeps its bytes until the reply begins, because a node may reject it.
 import { joinBytes } from "../../base/copies.ts";
-import { SCRIPT_ERROR_MARK } from "../../resp/bound-connection.ts";
+import { SCRIPT_ERROR_MARK, withoutScriptMark } from "../../resp/bound-connection.ts";
 import { ReplyError, ROLE_CHANGED } from "../../resp/errors.ts";
 import type { ShardLink } from "../upstream/link.ts";
 import { errorBytes, errorText, ignoreReply, type ReplyReceiver } from "../upstream/reply-collector.ts";
@@ -105,7 +105,7 @@ export class PinnedRequest implements ReplyReceiver {
     else if (error === ROLE_CHANGED.message) listener.disconnect(error);
     else if (listener.hasRejected) listener.onOvertaking(this);
     else if (error?.endsWith(SCRIPT_ERROR_MARK) === true) {
-      const unmarked = errorBytes(new ReplyError(error.slice(0, -SCRIPT_ERROR_MARK.length)));
+      const unmarked = errorBytes(new ReplyError(withoutScriptMark(error)));
       this.#complete(unmarked, 0, unmarked.length);
     } else this.#complete(reply, 0, reply.length);
   }

@@ -1,8 +1,9 @@
 // A request to a cluster that follows MOVED and ASK redirects, and retries after TRYAGAIN.
-import { bytesOf, byteText } from "../../base/byte-text.ts";
+import { bytesOf } from "../../base/byte-text.ts";
 import { joinBytes } from "../../base/copies.ts";
 import { withoutSecret } from "../../client/redirect.ts";
 import { after } from "../../io/clock.ts";
+import { IN_SCRIPT, withoutScriptMark } from "../../resp/bound-connection.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import type { ReplyError } from "../../resp/errors.ts";
 import type { ShardLink } from "./link.ts";
@@ -18,19 +19,19 @@ export const ASKING = encodeRequest(["ASKING"]);
 export const PINNED_DATABASE_ADVICE =
   "use a pinned database: set cluster-pinned-databases yes on slotmesh nodes, and end the URL with /1";
 const MINUS = "-".charCodeAt(0);
-/** A node sends these errors before a script has written. Any other TRYAGAIN may be the script's own reply. */
+/** Redis and Valkey do not mark a script's own errors. A node sends these before a script has written. */
 const SCRIPT_MAY_RETRY =
   /^TRYAGAIN (Multiple keys request during rehashing of slot$|A failover is in progress)/;
 const SCRIPT_ACROSS_SLOTS =
-  /^-ERR (Script|Command .* in script) attempted to access (a non local key|keys that do)/;
+  /^ERR (Script|Command .* in script) attempted to access (a non local key|keys that do)/;
 
 /** Passes on an error that is not followed, which may be the last of too many redirects. */
 export function deliverError(receiver: ReplyReceiver, error: Uint8Array): void {
-  const text = byteText(error);
+  const text = errorText(error);
   const safe = SCRIPT_ACROSS_SLOTS.test(text)
-    ? `${text.trimEnd()} For keys in several slots, ${PINNED_DATABASE_ADVICE}`
-    : withoutSecret(text);
-  deliverReply(receiver, safe === text ? error : bytesOf(`${safe.trimEnd()}\r\n`));
+    ? `${text} For keys in several slots, ${PINNED_DATABASE_ADVICE}`
+    : withoutSecret(withoutScriptMark(text));
+  deliverReply(receiver, safe === text ? error : bytesOf(`-${safe}\r\n`));
 }
 
 /** Calls `send` as soon as the target may receive requests. Calls for one target keep their order. */
@@ -90,7 +91,7 @@ export class RedirectingRequest implements ReplyReceiver {
 
   /** Returns true if the request is sent again. */
   #follow(error: string): boolean {
-    if (++this.#redirects > MAX_REDIRECTS) return false;
+    if (++this.#redirects > MAX_REDIRECTS || error.includes(IN_SCRIPT)) return false;
     if (/^(LOADING|MASTERDOWN) /.test(error)) return this.#retryOnMaster();
     if (error.startsWith("TRYAGAIN ")) {
       if (isScript(this.request) && !SCRIPT_MAY_RETRY.test(error)) return false;

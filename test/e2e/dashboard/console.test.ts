@@ -84,6 +84,14 @@ test("a script that returns a redirect to its own node runs once", async () => {
   expect(await textOf("GET {key}runs")).toBe('"1"');
 });
 
+test("a script on a chosen node runs once, whatever slot its redirect names", async () => {
+  for (const slot of [0, 16_383]) {
+    const script = `redis.call('INCR', KEYS[1]) return {err='MOVED ${slot} 127.0.0.1:${other}'}`;
+    expect(await textOf(`EVAL "${script}" 1 {key}chosen`, on(owner))).toContain("MOVED");
+  }
+  expect(await textOf("GET {key}chosen")).toBe('"2"');
+});
+
 test("a destructive command reaches only nodes that were confirmed", async () => {
   await run("SET key value");
   const confirmedIds = [page.node(other).id];

@@ -13,6 +13,7 @@ type Ask = (name: string, ...args: Word[]) => Promise<string[]>;
 const SLOT_OF_A = 15_495;
 const KEYS = ["b", "c", "{a}1", "{a}2"];
 const COUNT_AND_FAIL = "redis.call('INCR', KEYS[1]) return redis.error_reply(ARGV[1])";
+const COUNT_AND_RAISE = "redis.call('INCR', KEYS[1]) error({err = ARGV[1]})";
 
 const scope = fileScope();
 let cluster: EmbeddedCluster;
@@ -118,11 +119,18 @@ describe.each(Object.keys(INTERFACES))("through %s", (name) => {
   });
 
   test("runs a script once, although its error asks for a retry", async () => {
-    const { host, port } = cluster.ownerOf("a");
-    expect(await ask("EVAL", COUNT_AND_FAIL, 1, "a", "TRYAGAIN own")).toEqual(["-TRYAGAIN own"]);
-    expect(await ask("EVAL", COUNT_AND_FAIL, 1, "a", `MOVED ${SLOT_OF_A} ${host}:${port}`)).toEqual([
-      expect.stringMatching(/^-/),
-    ]);
-    expect(await ask("GET", "a")).toEqual(["2"]);
+    const errors = [
+      "TRYAGAIN Multiple keys request during rehashing of slot",
+      "CLUSTERDOWN own",
+      ...cluster.nodes.flatMap(({ host, port }) =>
+        ["MOVED", "ASK"].map((kind) => `${kind} ${SLOT_OF_A} ${host}:${port}`),
+      ),
+    ];
+    for (const error of errors) {
+      expect(await ask("EVAL", COUNT_AND_FAIL, 1, "a", error)).toEqual([`-${error}`]);
+      expect(await ask("EVAL", "return redis.error_reply(ARGV[1])", 0, error)).toEqual([`-${error}`]);
+      expect((await ask("EVAL", COUNT_AND_RAISE, 1, "a", error)).join()).toStartWith(`-${error}`);
+    }
+    expect(await ask("GET", "a")).toEqual([String(2 * errors.length)]);
   });
 });

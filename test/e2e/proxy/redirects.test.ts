@@ -25,6 +25,7 @@ async function connect(): Promise<Client> {
     cluster: [`127.0.0.1:${cluster.ports[0]}`],
     redis_user: "narrow",
     redis_auth: "secret",
+    refuse_partial: false, // the nodes then leave a script's errors unmarked, as Redis does
   });
   const client = await proxy.connect();
   await client.must("AUTH", "secret");

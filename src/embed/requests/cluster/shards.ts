@@ -15,7 +15,7 @@ import {
   isError,
   type ReplyReceiver,
 } from "../../../proxy/upstream/reply-collector.ts";
-import { isScript } from "../../../proxy/upstream/script-guard.ts";
+import { IN_SCRIPT, RETRIED_ERROR } from "../../../resp/bound-connection.ts";
 import { ReplyError } from "../../../resp/errors.ts";
 import type { EmbeddedNode } from "../../nodes/node.ts";
 import type { Request } from "../request.ts";
@@ -24,8 +24,7 @@ import type { Request } from "../request.ts";
 export const MAX_ATTEMPTS = 300;
 export const RETRY_MS = 10;
 
-export const isTransient = (reply: Uint8Array): boolean =>
-  isError(reply) && /^(MOVED|ASK|TRYAGAIN|CLUSTERDOWN|LOADING) /.test(errorText(reply));
+export const isTransient = (reply: Uint8Array): boolean => isError(reply) && RETRIED_ERROR.test(errorText(reply));
 
 /** Returns the Error of a stopped or paused node, if the pool's reply reports one. */
 export function unavailabilityIn(reply: Uint8Array): Error | undefined {
@@ -57,11 +56,10 @@ class LocalLink extends ShardLink {
       receiver.fail(error instanceof ReplyError ? error : shardError(this.destination, reasonOf(error)));
     const request = set.latestRequest!;
     try {
-      const encoded = bytes.subarray(from, to);
-      const { reply, hasRun } = request.start(node, encoded, this.profile.database, kind);
+      const { reply } = request.start(node, bytes.subarray(from, to), this.profile.database, kind);
       void reply.then((answer) => {
-        // A script can return any error. As a failure, the error causes no second run.
-        if (isTransient(answer) && hasRun() && isScript(encoded))
+        // As a failure, a script's own error causes no second run.
+        if (isTransient(answer) && errorText(answer).includes(IN_SCRIPT))
           receiver.fail(new ReplyError(errorText(answer)));
         else deliverReply(receiver, answer);
       }, fail);

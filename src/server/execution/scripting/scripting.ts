@@ -9,7 +9,7 @@ import { readModule } from "../../../engine/wasm-files.ts";
 import { digest } from "../../../io/hash.ts";
 import { cpuSeconds } from "../../../io/process.ts";
 import type { PropagationTarget } from "../../../log/mutation-log.ts";
-import { SCRIPT_ERROR_MARK } from "../../../resp/bound-connection.ts";
+import { RETRIED_ERROR, SCRIPT_ERROR_MARK } from "../../../resp/bound-connection.ts";
 import { NO_SCRIPT, ReplyError } from "../../../resp/errors.ts";
 import { ScriptEngine } from "../../../scripting/engine.ts";
 import type { RuntimeParts } from "../../../scripting/runtime.ts";
@@ -89,8 +89,8 @@ export class NodeScripting implements Scripting, ScriptHost {
   #protocol: 2 | 3 = 2;
   #writeLimitBytes = 0;
   #isOverWriteLimit = false;
-  /** True if the running script is a whole request of a bound connection. */
-  #marksError = false;
+  /** The errors that get SCRIPT_ERROR_MARK if the running script returns them. */
+  #markedErrors: "all" | "retried" | "none" = "none";
   /** See `sendAfterWrites`. */
   readonly #deferredSends: (() => void)[] = [];
 
@@ -105,7 +105,9 @@ export class NodeScripting implements Scripting, ScriptHost {
       limitBytes: () => config.number("lua-memory-limit"),
       lua: () => (lua ??= new WebAssembly.Module(readModule("lua"))),
       writeReturnedError: (text, isCounted, isWhole) => {
-        reply.error(isWhole && this.#marksError ? text + SCRIPT_ERROR_MARK : text);
+        const marked = isWhole ? this.#markedErrors : "none";
+        const isMarked = marked === "all" || (marked === "retried" && RETRIED_ERROR.test(text));
+        reply.error(isMarked ? text + SCRIPT_ERROR_MARK : text);
         if (!isCounted) stats.recordErrorReply(text);
         if (isWhole) this.#countFailure();
       },
@@ -222,7 +224,9 @@ export class NodeScripting implements Scripting, ScriptHost {
     calls.declareKeys(client, KEYS_AT, keyCount);
     const replyAt = replies.length;
     const { writtenBytes } = client;
-    this.#marksError = client.boundDatabase !== 0 && !client.isExecuting;
+    if (client.isExecuting) this.#markedErrors = "none";
+    else if (client.boundDatabase !== 0) this.#markedErrors = "all";
+    else this.#markedErrors = client.sharding === "slot" ? "retried" : "none";
     calls.begin(client, client.isMaster ? 0 : this.#writeLimitBytes);
     changes.deferUnit();
     this.parts.longScripts.begin(client, kind, calls);
