@@ -41,7 +41,7 @@ export function split(router: ShardRouter, id: number, merge: Merge): void {
   for (let n = 0; n < count; n++) {
     const partition = router.partitionOfArg(run.first + n * run.step);
     let part = partAt[partition];
-    if (part === undefined || router.splitsByKey?.(partition) === true) {
+    if (part === undefined) {
       part = partAt[partition] = partitions.push(partition) - 1;
       keyCounts.push(0);
     }

@@ -120,12 +120,6 @@ export class ShardRouter {
     return commonPartition(this.pool.commands.table, id, this.pool.args, this);
   }
 
-  /**
-   * True to send each key of the partition in a request of its own. A command such as MGET then succeeds while a
-   * migration has moved only some of its keys, but is atomic only if no other client can run between the parts.
-   */
-  splitsByKey?(partition: number): boolean;
-
   crossSlotError(subject: string): ReplyError {
     const { redirects, settings } = this.set;
     if (redirects !== undefined)

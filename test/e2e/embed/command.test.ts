@@ -163,9 +163,10 @@ describe("a cluster", () => {
       source.command("MIGRATE", target.host, target.port, key, 0, 60_000);
     await migrate("{a}1");
     expect(await cluster.command("GET", "{a}1")).toBe("1");
-    expect(await cluster.command("MGET", "{a}1", "{a}2")).toEqual(["1", "2"]);
+    const values = cluster.command("MGET", "{a}1", "{a}2"); // waits until one node has both keys
     source.failOn({ command: "rename", error: "TRYAGAIN later", times: 2 });
     await migrate("{a}2");
+    expect(await values).toEqual(["1", "2"]);
     expect(await cluster.command("RENAME", "{a}1", "{a}2")).toBe("OK");
   });
 

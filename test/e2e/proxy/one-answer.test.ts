@@ -109,6 +109,12 @@ describe.each(Object.keys(INTERFACES))("through %s", (name) => {
     });
   });
 
+  test("keeps a request for one slot atomic while two masters have its keys", async () => {
+    await openSlot();
+    expect(await ask("MSET", "{a}1", "new", "{a}2", "new")).toEqual([expect.stringMatching(/^-TRYAGAIN /)]);
+    for (const key of ["{a}1", "{a}2"]) expect(await ask("GET", key)).toEqual([`value of ${key}`]);
+  });
+
   test("counts the subscribers of every node", async () => {
     for (const { port } of cluster.nodes) {
       const subscriber = await Client.open(port);

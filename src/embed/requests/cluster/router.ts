@@ -11,12 +11,6 @@ export class PatientRouter extends InnerRouter {
     return () => false;
   }
 
-  /** The parts reach the nodes in one step, so no other client runs between them. */
-  override splitsByKey(slot: number): boolean {
-    const { node } = (this.set as LocalShards).shardAt(slot);
-    return node.cluster.state.slots.migrating.has(slot);
-  }
-
   override sendOn(
     links: readonly ShardLink[],
     index: number,

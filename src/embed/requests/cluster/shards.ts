@@ -24,7 +24,8 @@ import type { Request } from "../request.ts";
 export const MAX_ATTEMPTS = 300;
 export const RETRY_MS = 10;
 
-export const isTransient = (reply: Uint8Array): boolean => isError(reply) && RETRIED_ERROR.test(errorText(reply));
+export const isTransient = (reply: Uint8Array): boolean =>
+  isError(reply) && RETRIED_ERROR.test(errorText(reply));
 
 /** Returns the Error of a stopped or paused node, if the pool's reply reports one. */
 export function unavailabilityIn(reply: Uint8Array): Error | undefined {
