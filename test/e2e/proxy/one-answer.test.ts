@@ -133,9 +133,12 @@ describe.each(Object.keys(INTERFACES))("through %s", (name) => {
       ),
     ];
     for (const error of errors) {
-      expect(await ask("EVAL", COUNT_AND_FAIL, 1, "a", error)).toEqual([`-${error}`]);
-      expect(await ask("EVAL", "return redis.error_reply(ARGV[1])", 0, error)).toEqual([`-${error}`]);
-      expect((await ask("EVAL", COUNT_AND_RAISE, 1, "a", error)).join()).toStartWith(`-${error}`);
+      // The HTTP API replaces every redirect, because its clients cannot follow one.
+      const isHidden = name === "the HTTP API" && /^(MOVED|ASK) /.test(error);
+      const shown = isHidden ? "-TRYAGAIN the key has moved to another node of the cluster" : `-${error}`;
+      expect(await ask("EVAL", COUNT_AND_FAIL, 1, "a", error)).toEqual([shown]);
+      expect(await ask("EVAL", "return redis.error_reply(ARGV[1])", 0, error)).toEqual([shown]);
+      expect((await ask("EVAL", COUNT_AND_RAISE, 1, "a", error)).join()).toStartWith(shown);
     }
     expect(await ask("GET", "a")).toEqual([String(2 * errors.length)]);
   });
