@@ -110,7 +110,12 @@ export interface SlotRange {
 }
 
 export function addRanges(bitmap: SlotBitmap, ranges: readonly SlotRange[]): void {
-  for (const { start, end } of ranges) for (let slot = start; slot <= end; slot++) addSlot(bitmap, slot);
+  for (const { start, end } of ranges) {
+    let [first, last] = [start, end];
+    while (first <= last && first % 8 !== 0) addSlot(bitmap, first++);
+    while (first <= last && last % 8 !== 7) addSlot(bitmap, last--);
+    if (first <= last) bitmap.fill(0xff, first / 8, (last + 1) / 8);
+  }
 }
 
 /** Returns the first slot of these ranges that is in the set. */

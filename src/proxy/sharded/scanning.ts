@@ -204,6 +204,7 @@ async function movedKeys(
     throw new ReplyError(`CLUSTERDOWN No master serves hash slot ${lostSlot}, so SCAN would skip its keys`);
   }
   const nodes = [...masters, ...(await fetchSlotlessImporters(set, masters))];
+  const importers = nodes.filter(({ local }) => local.importing.size > 0);
   const keys: string[] = [];
   const listed = new Map<number, MasterSlots>();
   let slot = stop.slot;
@@ -215,8 +216,10 @@ async function movedKeys(
       const { shard, local } = owner;
       const to = local.migrating.get(slot);
       // The target of a cancelled migration has keys until they are moved back.
-      const former =
-        to === undefined ? nodes.find((each) => each.local.importing.has(slot))?.shard : undefined;
+      const mayHaveFormer = to === undefined && importers.length > 0;
+      const former = mayHaveFormer
+        ? importers.find((each) => each.local.importing.has(slot))?.shard
+        : undefined;
       if (shard === slots.masterOf(slot) && (to ?? former) === undefined && !mustList(slots, stop, slot))
         continue;
       const target = to === undefined ? undefined : nodeAt(set, to);

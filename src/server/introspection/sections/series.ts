@@ -77,6 +77,7 @@ function slowLogAttributes(
 /** Returns the commands that were called or rejected since the last reset. */
 export function commandCounters({ stats, table }: SeriesParts): readonly CommandCounters[] {
   return table.rows
+    .filter(({ id }) => stats.calls[id] || stats.rejected[id] || stats.failed[id])
     .map(({ id, fullName }) => ({
       id,
       name: fullName,
@@ -84,8 +85,7 @@ export function commandCounters({ stats, table }: SeriesParts): readonly Command
       us: Math.floor(stats.us[id] ?? 0),
       rejected: stats.rejected[id] ?? 0,
       failed: stats.failed[id] ?? 0,
-    }))
-    .filter(({ calls, rejected, failed }) => calls > 0 || rejected > 0 || failed > 0);
+    }));
 }
 
 /** Returns each command's latency at the configured percentiles, rounded to a nanosecond. */
