@@ -1,6 +1,7 @@
 // Tests which redirects the proxy follows: those of a cluster, also to a new node, but not those of a script.
-import { beforeAll, expect, test } from "bun:test";
+import { beforeAll, expect, spyOn, test } from "bun:test";
 import { type EmbeddedCluster, startCluster } from "../../../src/embed/index.ts";
+import { RETRIED_ERROR } from "../../../src/resp/bound-connection.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
 import { startScriptedServer } from "../../support/connections/scripted-server.ts";
@@ -25,7 +26,6 @@ async function connect(): Promise<Client> {
     cluster: [`127.0.0.1:${cluster.ports[0]}`],
     redis_user: "narrow",
     redis_auth: "secret",
-    refuse_partial: false, // the nodes then leave a script's errors unmarked, as Redis does
   });
   const client = await proxy.connect();
   await client.must("AUTH", "secret");
@@ -33,6 +33,8 @@ async function connect(): Promise<Client> {
 }
 
 test("a script cannot direct the proxy to an address outside the cluster", async () => {
+  // The node leaves a script's errors unmarked, as Redis does.
+  using _ = spyOn(RETRIED_ERROR, "test").mockReturnValue(false);
   const client = await connect();
   const outsider = startScriptedServer(scope, () => "+OK\r\n");
   const sha = await client.text("SCRIPT", "LOAD", SCRIPT);

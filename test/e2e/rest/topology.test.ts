@@ -152,7 +152,7 @@ describe("in front of a cluster", () => {
     const outsider = await startServer();
     scope.defer(() => outsider.stop());
     const forged = `return redis.error_reply('MOVED 1 127.0.0.1:${outsider.port}')`;
-    expect(await rest.errorOf("EVAL", forged, 0)).toStartWith("TRYAGAIN the key has moved");
+    expect(await rest.errorOf("EVAL", forged, 0)).toStartWith("400 TRYAGAIN the key has moved");
     const [source, target] = [cluster.ownerOf("{s}"), await cluster.addNode()];
     const slot = Number(await source.command("CLUSTER", "KEYSLOT", "{s}"));
     await target.command("CLUSTER", "SETSLOT", slot, "IMPORTING", source.id);
