@@ -125,21 +125,21 @@ describe("with running masters", () => {
       expect(await run(user, `${runner} GET app:a`)).toBe("1");
       for (const line of ["GET secret", "FLUSHDB", "SORT_RO app:list GET *"])
         expect(await errorOf(user, `${runner} ${line}`)).toMatch(
-          /^-ERR (The user executing|.* ACL permissions)/,
+          /^-ERR (ACL failure in script|.* ACL permissions)/,
         );
     }
     const readSecret = `EVAL ${call} 0 GET secret`;
     await run(user, `WATCH app:a; MULTI; ${readSecret}`);
-    expect(await errorOf(user, "EXEC")).toContain("The user executing");
+    expect(await errorOf(user, "EXEC")).toContain("ACL failure in script");
     expect(await run(user, `AUTH root p; ${readSecret}`)).toBe("2");
     await run(user, "AUTH default x");
-    expect(await errorOf(user, readSecret)).toContain("The user executing");
+    expect(await errorOf(user, readSecret)).toContain("ACL failure in script");
     await proxy.reload({ users: users("~secret") });
     expect(await run(user, readSecret)).toBe("2");
-    expect(await errorOf(user, `EVAL ${call} 0 GET app:a`)).toContain("The user executing");
+    expect(await errorOf(user, `EVAL ${call} 0 GET app:a`)).toContain("ACL failure in script");
     await user.ok("SELECT", 0);
     expect(await run(user, `EVAL ${call} 1 secret INCR secret`)).toBe(1);
-    expect(await errorOf(user, `EVAL ${call} 1 secret GET {secret}x`)).toContain("The user executing");
+    expect(await errorOf(user, `EVAL ${call} 1 secret GET {secret}x`)).toContain("ACL failure in script");
   });
 
   test("a request fails at once if the owner denies the proxy's own user", async () => {
