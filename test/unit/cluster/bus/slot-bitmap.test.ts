@@ -2,6 +2,7 @@
 import { expect, test } from "bun:test";
 import * as fc from "fast-check";
 import {
+  addRanges,
   addSlot,
   bitmapsEqual,
   countSlots,
@@ -121,4 +122,13 @@ test("forEachSlot stops when the callback returns false", () => {
     return one < 5;
   });
   expect(seen).toEqual([3, 5]);
+});
+
+test("a range may start and end anywhere in a byte", () => {
+  for (let start = 0; start < 32; start++)
+    for (let end = start; end < 32; end++) {
+      const bitmap = emptyBitmap();
+      addRanges(bitmap, [{ start, end }]);
+      expect(slotRanges(bitmap)).toEqual([{ start, end }]);
+    }
 });
