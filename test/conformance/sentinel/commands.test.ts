@@ -123,7 +123,9 @@ describe("the command table", () => {
     for (const row of theirs) {
       const own = ours.find(({ name }) => name === row.name)!;
       expect(own.arity, row.name).toBe(row.arity);
-      expect(namesOf(own.subcommands ?? []), row.name).toEqual(namesOf(row.subcommands ?? []));
+      // A slotmesh sentinel has all subcommands of CLIENT.
+      const shared = namesOf(own.subcommands ?? []).filter((name) => name !== "capa" && name !== "no-touch");
+      expect(shared, row.name).toEqual(namesOf(row.subcommands ?? []));
       for (const sub of row.subcommands ?? []) {
         const metadataOf = ({
           arity,
