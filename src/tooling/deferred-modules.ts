@@ -29,7 +29,7 @@ const DEFERRED = [
   "server/{execution/hot-keys/recorder,introspection/metrics/metric-samples}",
   "commands/{command/docs,server/{memory,latency,lolwut}}",
   "sentinel/{phase,commands/fields}",
-  "config/descriptions",
+  "config/{descriptions,nearest}",
 ].map((pattern) => new Bun.Glob(`${pattern}.ts`));
 
 const nameOf = (file: string): string => relative(SOURCES, file).replaceAll(sep, "/");
