@@ -1,5 +1,8 @@
 // Expands file name patterns for the `include` directive of redis.conf.
-import { existsSync, globSync } from "node:fs";
+import { globSync, lstatSync } from "node:fs";
+
+const ESCAPED = /\[([*?[])\]/g;
+const SET_OR_PARENTHESIS = /(\[[!^]?\]?[^\]]*\])|\(/g;
 
 /** Returns a pattern that matches only `path`. */
 export const escapePattern = (path: string): string => path.replaceAll(/[*?[]/g, "[$&]");
@@ -7,15 +10,31 @@ export const escapePattern = (path: string): string => path.replaceAll(/[*?[]/g,
 /** Returns the sorted paths that match a pattern, or an empty array. */
 export function expand(pattern: string): readonly string[] {
   const parts = pattern.split(process.platform === "win32" ? /[/\\]/ : "/");
-  const name = parts.pop()!;
-  const matches = (folder: string, part: string): string[] =>
-    globSync(part, { cwd: folder || "." }).map((match) => folder + match);
   // One folder at a time: in a whole pattern, a wildcard skips symbolic links, and braces in a folder's name are special.
-  let folders = [""];
-  for (const part of parts)
-    folders = folders
-      .flatMap((folder) => (/[*?[]/.test(part) ? matches(folder, part) : [folder + part]))
-      .map((folder) => `${folder}/`)
-      .filter((folder) => existsSync(folder));
-  return folders.flatMap((folder) => matches(folder, name)).toSorted();
+  let paths = [""];
+  for (const [i, part] of parts.entries())
+    paths = paths
+      .flatMap((folder) => namesIn(folder, part).map((name) => folder + name))
+      .map((path) => (i < parts.length - 1 ? `${path}/` : path));
+  // A sandbox may deny access to the folders above a path.
+  return paths.filter(isPresent).toSorted();
+}
+
+/** A part without a wildcard is a plain name, in which `globSync` would interpret braces and backslashes. */
+function namesIn(folder: string, part: string): string[] {
+  if (!/[*?[]/.test(part.replaceAll(ESCAPED, ""))) return [part.replaceAll(ESCAPED, "$1")];
+  // For `globSync`, the parenthesis in `*(1).conf` would start a group.
+  const pattern = part.replaceAll(SET_OR_PARENTHESIS, (_, set?: string) => set ?? "[(]");
+  const cwd = folder || ".";
+  return isPresent(cwd) ? globSync(pattern, { cwd }) : [];
+}
+
+/** A dangling symbolic link counts, so that opening it reports the error. */
+function isPresent(path: string): boolean {
+  try {
+    lstatSync(path);
+    return true;
+  } catch {
+    return false;
+  }
 }

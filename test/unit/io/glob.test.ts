@@ -39,8 +39,24 @@ test("a pattern expands to the same paths as in bash", async () => {
   }
 });
 
-test("an escaped folder may have any name", () => {
-  const dir = `${tempDir(scope)}/{a,b}/[x]*/+(c)`;
+test("a parenthesis after a wildcard is a plain character", () => {
+  const dir = tempDir(scope);
+  for (const file of ["users(1).conf", "1.conf"]) writeFileSync(`${dir}/${file}`, "");
+  for (const pattern of ["*(1).conf", "*[(]1).conf", "user?(*"])
+    expect(expand(`${dir}/${pattern}`)).toEqual([`${dir}/users(1).conf`]);
+});
+
+test("a plain name after a wildcard may have braces", () => {
+  const dir = tempDir(scope);
+  mkdirSync(`${dir}/sub`);
+  for (const file of ["{a,b}.conf", "a.conf"]) writeFileSync(`${dir}/sub/${file}`, "");
+  expect(expand(`${dir}/*/{a,b}.conf`)).toEqual([`${dir}/sub/{a,b}.conf`]);
+});
+
+const FOLDERS = ["{a,b}/[x]*/+(c)", "[1]{a,b}", "[1]+(c)", "[1]\\d", "?(x)"];
+
+test.each(FOLDERS)("an escaped folder may be named %s", (name) => {
+  const dir = `${tempDir(scope)}/${name}`;
   mkdirSync(dir, { recursive: true });
   writeFileSync(`${dir}/a.conf`, "");
   for (const pattern of [`${escapePattern(dir)}/*.conf`, escapePattern(`${dir}/a.conf`)])
