@@ -1,5 +1,6 @@
 // HTTP for the monitoring ports. Each connection gets one response.
 import { Buffer } from "node:buffer";
+import { byteText } from "../../base/byte-text.ts";
 import { after } from "../clock.ts";
 import { contained } from "../fault-domain.ts";
 import { builtin } from "../runtime.ts";
@@ -8,6 +9,7 @@ import { attachAsStream } from "./http-listener.ts";
 
 /** A connection that sends no request within this time is closed. */
 const REQUEST_TIMEOUT_MS = 5000;
+const END_OF_HEAD = "\r\n\r\n";
 
 export interface MonitoringResponse {
   readonly status: number;
@@ -42,14 +44,21 @@ export function answerOneRequest(
     }),
   );
   const stream = attachAsStream(connection, server);
-  let hasInput = false;
+  /** The last bytes that the server has received. */
+  let tail = "";
   return {
     ...stream,
+    // Discards the input after the first head. While the response is pending, the server would keep every further request.
     received(chunk) {
-      hasInput = true;
-      stream.received(chunk);
+      if (tail === END_OF_HEAD) return;
+      const text = tail + byteText(chunk);
+      const at = text.indexOf(END_OF_HEAD);
+      const end = at < 0 ? text.length : at + END_OF_HEAD.length;
+      const head = chunk.subarray(0, end - tail.length);
+      tail = text.slice(0, end).slice(-END_OF_HEAD.length);
+      stream.received(head);
     },
-    ended: () => void (hasInput || connection.finish()), // a half-closed client still reads
+    ended: () => void (tail !== "" || connection.finish()), // a half-closed client still reads
     closed(...cause) {
       timeout.stop();
       stream.closed(...cause);
