@@ -150,6 +150,15 @@ test("a listing's entities are decoded, and its ages use the store's clock", asy
   });
 });
 
+test("another program's key with a control character does not fail the listing", async () => {
+  const contents = ["app/a&#x1;&#27;&#9;", "app/b"].map(
+    (key) => `<Contents><Key>${key}</Key><Size>7</Size></Contents>`,
+  );
+  const page = `<ListBucketResult xmlns="http://s3.amazonaws.com/doc/2006-03-01/">${contents.join("")}</ListBucketResult>`;
+  const { objects } = await mock(() => new Response(page)).store.list("", "", undefined);
+  expect(objects.map(({ key }) => key)).toEqual(["a\uFFFD\uFFFD\t", "b"]);
+});
+
 test("a weak ETag is returned in the form that If-Match accepts", async () => {
   const { store } = mock(() => new Response("", { headers: { etag: 'W/"weak"' } }));
   expect((await store.get("a"))!.etag).toBe('"weak"');
