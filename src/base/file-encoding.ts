@@ -21,3 +21,7 @@ export function findEncodingProblem(content: string): string | undefined {
   }
   return undefined;
 }
+
+/** Like `findEncodingProblem`, for one line without its line end. */
+export const findLineProblem = (line: string): string | undefined =>
+  UNREADABLE.find(([pattern]) => pattern.test(line))?.[1];

@@ -1,12 +1,13 @@
 // Reads the tokens of the HTTP API from a token file or from the environment. No error quotes its input, because
 // any word may be a secret.
 import { toUnicode } from "../../base/byte-text.ts";
+import { findLineProblem } from "../../base/file-encoding.ts";
 import { describeInvisible, describeLookalike } from "../../base/lookalikes.ts";
 import { splitWords } from "../../base/words.ts";
 import { fileLines } from "../../config/file-text.ts";
+import { readByteText } from "../../io/disk.ts";
 import { environment, hasEnvironment } from "../../io/process.ts";
 import { StartError } from "../../io/serving/start-error.ts";
-import { readEditedFile } from "../../io/files/edited-file.ts";
 
 const TOKEN_VARIABLE = "SLOTMESH_REST_TOKEN";
 const MIN_TOKEN_LENGTH = 16;
@@ -46,8 +47,11 @@ export function readTokens(file: string | undefined): readonly TokenEntry[] {
 export function readTokenFile(file: string, onInvalid?: (error: StartError) => void): readonly TokenEntry[] {
   const entries = new Map<string | undefined, TokenEntry>();
   const ambiguous = new Set<TokenEntry>();
-  for (const [index, line] of fileLines(readEditedFile(file)).entries())
+  for (const [index, line] of fileLines(readByteText(file)).entries())
     try {
+      // A wrong encoding fails only its line, so that a reload still revokes the tokens that the file has lost.
+      const problem = findLineProblem(line);
+      if (problem !== undefined) throw new StartError(`${file}, line ${index + 1} ${problem}`);
       const entry = parseLine(line.replace(QUOTED_OR_COMMENT, "$1"), `${file}, line ${index + 1}`);
       if (entry === undefined) continue;
       const first = entries.getOrInsert(entry.token, entry);

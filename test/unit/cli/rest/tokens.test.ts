@@ -1,7 +1,7 @@
 // Tests the token file of the HTTP API.
 import { expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
-import { readTokens } from "../../../../src/cli/rest/tokens.ts";
+import { readTokenFile, readTokens } from "../../../../src/cli/rest/tokens.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { tempDir } from "../../../support/temp.ts";
 
@@ -23,6 +23,18 @@ test.each([
     { token: FIRST, isReadOnly: false, origin: `${file}, line 2` },
     { token: SECOND, username: "zoë", password: "a #b=à", isReadOnly: true, origin: `${file}, line 4` },
   ]);
+});
+
+test.each([
+  ["UTF-16", Buffer.from(SECOND, "utf16le")],
+  ["byte order mark", Buffer.from(`\ufeff${SECOND}`)],
+  ["CR without an LF", Buffer.from(`# old\r${SECOND}`)],
+])("a reload skips only the line with the problem '%s', so it still revokes tokens", (problem, line) => {
+  writeFileSync(file, Buffer.concat([Buffer.from(`${FIRST}\n`), line]));
+  const errors: string[] = [];
+  const entries = readTokenFile(file, ({ message }) => errors.push(message));
+  expect(entries.map(({ token }) => token)).toEqual([FIRST]);
+  expect(errors).toEqual([expect.stringMatching(new RegExp(`line 2 .*${problem}`))]);
 });
 
 test("a file in UTF-16 is refused", () =>
