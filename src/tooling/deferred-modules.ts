@@ -18,7 +18,7 @@ const DEFERRED = [
   "search/{analysis/*,documents/*,query/**/*,definition/{parse,info,schema}}",
   "engine/{search/*,regex/*}",
   "server/search/{live-index,query,cluster/gathering}",
-  "io/tls/{context,handshake,pem-files,chain,common-name,der,extensions,name-constraints,private-key,security-level,suitability}",
+  "io/tls/{context,handshake,pem-files,chain,common-name,der,extensions,name-constraints,suitability}",
   "cluster/{packets,requests/handlers,bus/{codec,frames,compact/{reader,writer}}}",
   "migration/slot-{export,import}",
   "server/migration/{atomic/slot-{source,target},migrate/transfer}",

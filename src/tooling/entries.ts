@@ -22,18 +22,12 @@ const withSharedLibrary: Bun.BunPlugin = {
  *
  * Under Jest, whose built-in modules come from another realm, Node's own loader loads the library. A worker then loads
  * it once instead of once per test file, mocks do not affect it, and it can load code after a test file has finished.
- * Under mock-fs, the ES module loads the library synchronously, and shares that instance with index.js.
  */
 const LIBRARY_LOADERS = {
-  esm: `import { Module as Module$library } from "node:module";
-const load$library = async (bypassMockFs) => bypassMockFs(() => {
-  const load = Module$library.createRequire(import.meta.url);
-  return (load("./loader.cjs").shared().library ??= load("./index.cjs"));
-}) ?? import("./index.js");`,
-  cjs: `const require$library = () => require("node:timers") instanceof Object
+  esm: `const load$library = () => import("./index.js");`,
+  cjs: `const load$library = async () => require("node:timers") instanceof Object
   ? require("./index.cjs")
-  : require("node:module")._load(__dirname + "/index.cjs");
-const load$library = async (bypassMockFs) => bypassMockFs(require$library) ?? require$library();`,
+  : require("node:module")._load(__dirname + "/index.cjs");`,
 } as const;
 
 /** The code that replaces src/embed/intercept/entry-path.ts. Every runtime can preload the CommonJS file. */
@@ -48,8 +42,7 @@ const withLibraryLoader: Bun.BunPlugin = {
   setup(build) {
     build.onLoad({ filter: /[\\/]intercept[\\/]library\.ts$/ }, () => ({
       loader: "js",
-      contents: `import { bypassMockFs } from "../../tooling/loader/mock-fs.ts";
-        export const loadLibrary = () => load$library(bypassMockFs);`,
+      contents: "export const loadLibrary = load$library;",
     }));
     build.onLoad({ filter: /[\\/]intercept[\\/]entry-path\.ts$/ }, () => ({
       loader: "js",

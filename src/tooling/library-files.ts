@@ -120,8 +120,7 @@ async function writeEntries(
   // In a bundle, `__filename` would name the bundle, which must not load the files beside it.
   const requires = layout.names.map((file) => `require("./${file}")`).join(", ");
   const fields = `file: module.filename, requireFiles: () => (${requires}, ${values})`;
-  const shared = `load.shared = () => (${values} ??= []);`; // for entries.ts
-  write("loader.cjs", ['"use strict";', loader(fields), shared, "module.exports = load;"]);
+  write("loader.cjs", ['"use strict";', loader(fields), "module.exports = load;"]);
   const imports = builtins.map(
     (name, i) => `import ${FUNCTION_MODULE.test(name) ? "" : "* as "}builtin${i} from "${name}";`,
   );
