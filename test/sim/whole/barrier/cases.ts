@@ -1,4 +1,8 @@
 // The changes that must stay hidden until they are committed, each with the requests that would reveal it.
+// A reply that arrives before the change is synced must equal the reply from before the change. The checks read the
+// simulated disks, and never the reply barrier's state. Add a case for each command that reads or changes a key that
+// its arguments do not name.
+//
 // `@` stands for a key prefix that no other case uses, and `%` for a name of the same kind.
 import type { Argument } from "../../../support/resp.ts";
 import { payload, text } from "../../../support/rdb/rdbforms.ts";

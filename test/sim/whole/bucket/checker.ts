@@ -1,4 +1,19 @@
-// Checks a random run with a bucket while it happens. docs/contributors/simulator.md lists the guarantees.
+// Checks a random run with a bucket while it happens. Two or three rival servers share the bucket, under the
+// faults of faults.ts. The checker reads each object when it is stored, without the product's decoders:
+//
+// - The bucket's history only grows, consists of whole transactions, and is a prefix of its writer's history.
+//   Each snapshot agrees with the log.
+// - A fresh machine restores exactly that history, after each takeover and at the end.
+// - The history has every write that WAITBUCKET has confirmed, and every write that was acknowledged with held
+//   replies or before a shutdown or handover.
+// - A restart in an intact directory loses no acknowledged write that the AOF's policy has kept, or it reports a
+//   divergence. A start that reports a divergence changes nothing.
+// - A server never acknowledges a write that it has run after another server's fence.
+// - A server that is cut off for longer than its lease buffers no further writes of clients. Keys still expire.
+// - Retention keeps every fence, and what the newest state and each retained second need. The store's clock
+//   allows an error of one second.
+// - A start fails only because of a fault or a divergence. Within 20 s after the last fault, a server accepts
+//   writes and has no lag.
 import { LEASE_KEY } from "../../../../src/bucket/layout.ts";
 import { journalOf } from "../../../../src/io/journal.ts";
 import { NEWER_THAN } from "../../../../src/rdb/writer.ts";

@@ -1,5 +1,12 @@
 // A random run on simulated hosts: a rolling restart that stops the next host as soon as all hosts are ready, while
-// clients write and search, and while faults occur that only readiness can reveal.
+// clients write and search, and while faults occur that only readiness can reveal. Two of every 16 seeds run it.
+//
+// - No acknowledged write is lost, every search result is complete, and all hosts are ready within 30 s after a start.
+// - A node closes a silent replication connection within 10 s. A replica that misses writes makes its host not ready.
+// - Within 30 s after its disk fills, a host is not ready and runs no master. If the disk fills during a restart, a
+//   shard may be unavailable meanwhile.
+// - Searches are answered at least every 3 s, also during slow index builds. The exceptions are a silent connection
+//   with cluster-write-acks, and a node that has exited on a full disk.
 import type { Random } from "../../../support/random.ts";
 import type { Socket } from "../../io/network.ts";
 import type { Simulation } from "../../io/simulation.ts";

@@ -1,4 +1,34 @@
-// Verifies the history of the proxy's clients. docs/contributors/simulator.md lists the rules.
+// Verifies the history of the proxy's clients. One or two proxies serve clients of one pinned database, and
+// clients of one hash tag in database 0. Each write appends its ID to a list. The slot moves twice, and network
+// faults also affect the connections between proxies and nodes.
+//
+// On both databases:
+// - A request runs at most once, and a transaction or script runs completely. A connection never gets NOSCRIPT
+//   for a script that it has sent.
+// - An acknowledged write keeps its position in the list. If the slot's writes are excused (../losses.ts), a
+//   promoted or restarted master may lose the end of the list.
+//
+// On the pinned database:
+// - A connection's writes run in order, WATCH detects changes, and an element is popped once. Every error is
+//   one that a single server can return.
+// - An open subscription has no gap, duplicate or reordering. An acknowledged message arrives before the reply
+//   to a later UNSUBSCRIBE. A message that is published while the shard has two masters may be missing or late.
+// - While the database is healthy, connections stay open, and replies and messages are at most 500 ms late.
+//   Requests run even if their client closes right after sending them. The code below defines the exceptions
+//   after a reboot and during a move.
+//
+// On database 0:
+// - While the database is healthy, no redirect reaches a client.
+// - A finished SCAN or SSCAN, and a script's KEYS, miss no element, also if the calls alternate between proxies.
+//   If the slot's writes are excused, this holds until its master is promoted or restarted.
+// - A subscriber that misses a message that was published on every node is disconnected within 5.5 s.
+// - A subscriber that misses 15 consecutive messages over more than 5 s is disconnected.
+//
+// A database is unhealthy while its owner's shard has a fault or changes its master, and for 1.5 s afterwards
+// (owner-monitor.ts). It stays healthy during a move, and when another shard fails.
+//
+// A failure's message names an operation, such as #112, and a connection, such as c5. In the run's log,
+// `grep -E ' (c5|n20[12]|\*) '` then shows that connection's traffic, the logs of the proxies, and the faults.
 import {
   labelOf,
   MAX_DELAY_MS,
