@@ -311,8 +311,14 @@ export class BlockedKeys implements Blocking {
     let remaining = clients.size; // `#requeue` appends to the set
     for (const blocked of clients) {
       if (remaining-- === 0) return;
-      const { target, dependsOnTime } = blocked.want;
+      const { target, dependsOnTime, has, endsOnDeletion } = blocked.want;
       if (dependsOnTime === true && !this.#admitsWrite(database, key)) continue;
+      memory.database = database;
+      // This check comes first, because a flush makes every key of a client ready, and the next check visits them all.
+      const type = keys.type(key, LOOKUP_PEEK); // like Redis, this does not delete an expired key
+      if (type === TYPE_NONE && !unblocksOnDeletion(blockingKey)) return;
+      const hasType = type === blocked.want.type;
+      if (!hasType && endsOnDeletion !== true) continue;
       // The request runs again, so any of its keys may serve the client, and MIGRATE may have started on one.
       if (
         !blocked.keys.every((source) => this.#mayWrite(source)) ||
@@ -321,17 +327,8 @@ export class BlockedKeys implements Blocking {
         this.#postponed.add(blockingKey);
         return;
       }
-      memory.database = database;
-      const type = keys.type(key, LOOKUP_PEEK); // like Redis, this does not delete an expired key
-      if (type === TYPE_NONE && !unblocksOnDeletion(blockingKey)) return;
-      const { has, endsOnDeletion } = blocked.want;
-      if (type !== blocked.want.type) {
-        if (endsOnDeletion === true) this.#serveClient(blocked, key);
-      } else if (has?.(this.context, key) ?? true) {
-        this.#serveClient(blocked, key);
-      } else {
-        this.#requeue(blocked);
-      }
+      if (hasType && has?.(this.context, key) === false) this.#requeue(blocked);
+      else this.#serveClient(blocked, key);
     }
   }
 
