@@ -19,13 +19,31 @@ const QUERY_TIMEOUT_MS = 2000;
 
 export const isNotificationChannel = (channel: string): boolean => databaseOfChannel(channel) !== undefined;
 
-/** Returns the slot of the key that a notification names, or undefined for a subkey notification. */
-function slotOfNotification(message: Uint8Array, { pinning }: Redirects): number | undefined {
+function keyOf(channel: string, payload: string): string {
+  const name = channel.slice(channel.indexOf(":") + 1);
+  switch (channel.slice("__".length, channel.indexOf("@"))) {
+    case "keyevent":
+      return payload;
+    case "subkeyevent": {
+      const from = payload.indexOf(":") + 1; // `LENGTH:KEY|FIELDS`
+      return payload.slice(from, from + Number.parseInt(payload, 10));
+    }
+    case "subkeyspaceitem":
+      return name.split("\n", 1)[0]!;
+    case "subkeyspaceevent":
+      return name.slice(name.indexOf("|") + 1);
+    default:
+      return name;
+  }
+}
+
+/** Returns the slot of the key that a notification names. */
+function slotOfNotification(message: Uint8Array, { pinning }: Redirects): number {
   const [channel = "", payload = ""] = bulksOf(message).slice(-2);
-  if (channel.startsWith("__sub")) return undefined;
   const database = databaseOfChannel(channel)!;
-  if (database > 0 && database <= pinning.highest) return pinnedSlotOf(database);
-  const key = bytesOf(channel.startsWith("__keyevent") ? payload : channel.slice(channel.indexOf(":") + 1));
+  const pinnedSlot = database <= pinning.highest ? pinnedSlotOf(database) : undefined;
+  if (pinnedSlot !== undefined) return pinnedSlot;
+  const key = bytesOf(keyOf(channel, payload));
   return slotOf(key, 0, key.length);
 }
 
@@ -45,7 +63,7 @@ export class NotificationFilter {
   /** @param atMs see `Redirects.isServedBy` */
   add(message: Uint8Array, atMs: number, cluster: Redirects, deliver: () => void): void {
     const slot = slotOfNotification(message, cluster);
-    const foreign = slot === undefined || cluster.isServedBy(slot, this.shard, atMs) ? undefined : message;
+    const foreign = cluster.isServedBy(slot, this.shard, atMs) ? undefined : message;
     if (this.#backlog !== undefined) this.#backlog.push({ foreign, deliver });
     else if (foreign === undefined) deliver();
     else void this.#verify((this.#backlog = [{ foreign, deliver }]), cluster);

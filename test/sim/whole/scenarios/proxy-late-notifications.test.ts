@@ -88,3 +88,19 @@ scenario("a broadcast to a notification channel arrives once after its key's slo
   await client.must("PUBLISH", SET, KEY);
   expect(await outcome()).toEqual({ isClosed: false, messages: [KEY] });
 });
+
+for (const [channel, payload] of [
+  [`__subkeyspace@0__:${KEY}`, "hset|1:f"],
+  ["__subkeyevent@0__:hset", `1:${KEY}|1:f`],
+  [`__subkeyspaceitem@0__:${KEY}\nf`, "hset"],
+  [`__subkeyspaceevent@0__:hset|${KEY}`, "1:f"],
+] as const)
+  scenario(`a notification and a broadcast on ${JSON.stringify(channel)} each arrive once`, async (sim) => {
+    const { proxy } = await startBoth(sim, {}, 0, { "notify-keyspace-events": "hSTIV" });
+    const subscriber = await subscribe(proxy, "SUBSCRIBE", channel);
+    const client = await proxy.connect();
+    await client.must("HSET", KEY, "f", 1);
+    await client.must("PUBLISH", channel, payload);
+    await sim.sleep(3000);
+    expect(subscriber.messages).toEqual([payload, payload]);
+  });
