@@ -92,7 +92,7 @@ export class Notifications {
     if (fields === undefined) return;
     const change = { database, event: EVENT_NAMES.get(kind)!, key, fields };
     for (const [channel, payload] of subkeyMessages(change, this.#classes))
-      this.#publish(database, bytesOf(channel), bytesOf(payload));
+      this.#publish(database, channel, payload);
   }
 
   #publish(database: number, channel: Uint8Array, payload: Uint8Array): void {
