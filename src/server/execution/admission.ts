@@ -3,6 +3,7 @@ import { flagBit } from "../../commands/flags.ts";
 import { isLocal } from "../../io/serving/addresses.ts";
 import * as errors from "../../resp/errors.ts";
 import { ReplyError } from "../../resp/errors.ts";
+import { OPERATION_CHANNEL } from "../../resp/operation-channel.ts";
 import type { Slice } from "../../resp/reply.ts";
 import {
   NEEDS_ACKS,
@@ -117,6 +118,11 @@ export class Admission {
     return undefined;
   }
 
+  /** A rebalance is the remedy for a full node, and takes its lock with a subscription. */
+  #announcesOperation(client: ClientConnection, id: number): boolean {
+    return client.name === OPERATION_CHANNEL && this.parts.table.rows[id]!.fullName === "subscribe";
+  }
+
   /** Evicts keys if necessary, and runs the remaining checks. */
   checkAfterRouting(
     closed: number,
@@ -132,7 +138,8 @@ export class Admission {
     if (redirect !== undefined) return redirect;
     const { busy } = scripting;
     if (busy !== undefined) return (table.flags[id]! & flagBit.allow_busy) === 0 ? busy : undefined;
-    if ((closed & NEEDS_EVICTION) !== 0 && this.lacksMemory(client, id) && (closed & NEEDS_MEMORY) !== 0)
+    const isFull = (closed & NEEDS_EVICTION) !== 0 && this.lacksMemory(client, id);
+    if (isFull && (closed & NEEDS_MEMORY) !== 0 && !this.#announcesOperation(client, id))
       return errors.OUT_OF_MEMORY;
     const diskError = this.#diskError(closed, id);
     if (diskError !== undefined) return diskError;

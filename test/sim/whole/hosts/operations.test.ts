@@ -93,3 +93,14 @@ for (const [directive, outcome] of [
     );
     expect(result).toEndWith(outcome);
   });
+
+scenario("an operation takes the lock on a node whose memory is full", async (sim) => {
+  const group = await SimHosts.start(sim, HOSTS);
+  const host = group.hosts[0]!;
+  expect(await host.call(0, "CONFIG", "SET", "maxmemory", 1)).toBe("OK");
+  const { cluster, ui } = await connect(host);
+  await exclusively(cluster, ui, async () => {
+    expect(await host.call(0, "PUBSUB", "NUMSUB", OPERATION_CHANNEL)).toEqual([OPERATION_CHANNEL, 1]);
+  });
+  expect(String(await new Connection(sim, host.ip, 7000).call("SUBSCRIBE", "news"))).toContain("OOM");
+});
