@@ -277,6 +277,11 @@ export class Config implements Configuration {
     return this.#setting(name).ignored ?? this.text(name);
   }
 
+  /** Like `configuredText`, with the parts that CONFIG GET omits. */
+  givenText(name: Name): string {
+    return this.#setting(name).given ?? this.configuredText(name);
+  }
+
   /** Returns a log warning per ignored directive. CONFIG SET passes `names` to limit the list. */
   ignoredDirectiveWarnings(names?: readonly string[]): readonly string[] {
     const requested = names?.map(findDirective);

@@ -14,6 +14,8 @@ export interface Setting<V = unknown> {
   readonly text: string;
   /** The configured text, if it has no effect or only a partial one. The node logs a warning. */
   readonly ignored?: string;
+  /** The text as it was given, if `text` may omit a part of the value. */
+  readonly given?: string;
 }
 
 export interface Kind<V> {

@@ -144,7 +144,8 @@ export const eventClasses: Kind<string> = {
     const value = [...EVENT_CLASSES].filter((char) => given.has(char)).join("");
     // With `A`, Redis does not print `n`, `o` and `c`, although they stay enabled.
     const text = value.startsWith(ALL_EVENTS) ? value.replace(/^.*?dan?o?c?/, "A") : value;
-    return { value, text };
+    // Stored digests of `given` and `text` identify an unedited line, so this condition must not change.
+    return /[ocSTIV]/.test(word) ? { value, text, given: word } : { value, text };
   },
   lines: ({ value }) => [`"${value.replace(ALL_EVENTS, "A")}"`],
 };

@@ -315,7 +315,9 @@ const refusal = (reason: string, lines: readonly string[] = []): OperatorError =
 function describe({ current, wanted }: NodeChange): string[] {
   return [...wanted].flatMap(([name, value]) => {
     const old = current.get(name) ?? "";
-    if (old === value || old === normalizedValue(name, value)) return [];
+    // Beside `A`, CONFIG GET omits the classes `n`, `o` and `c`.
+    const isKnown = name !== "notify-keyspace-events" || !old.includes("A");
+    if (isKnown && (old === value || old === normalizedValue(name, value))) return [];
     return `${name}: ${displayedValue(name, old)} -> ${displayedValue(name, value)}`;
   });
 }

@@ -70,7 +70,7 @@ const readingOf = (snapshot: ConfigSnapshot, linesOf: (config: Config) => Lines)
 });
 
 const directiveLines = (config: Config): Lines =>
-  new Map(Array.from(config.loaded, (name) => [name, [digestOf(config.configuredText(name))]]));
+  new Map(Array.from(config.loaded, (name) => [name, [digestOf(config.givenText(name))]]));
 
 export const readDirectives = (snapshot: ConfigSnapshot): Reading => readingOf(snapshot, directiveLines);
 

@@ -115,7 +115,7 @@ export class StoredSettings implements SharedOverlay {
     const edited = directives.applyingIn(this.#files.directiveLines());
     for (const name of edited.filter(isShareable))
       if (directives.shadowed.has(name) && !config.flagged.has(name))
-        config.override(name, this.#files.snapshot.included.configuredText(name));
+        config.override(name, this.#files.snapshot.included.givenText(name));
     const own = new Set([...edited, ...config.flagged]);
     const password = catalog.get(REQUIREPASS);
     this.users.usesPassword = password !== undefined && !own.has(REQUIREPASS);

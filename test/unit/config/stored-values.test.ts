@@ -50,3 +50,10 @@ test("the cluster's settings with 7.0 apply whole, and other nodes get the entry
   expect([...stored.pending]).toEqual([]);
   expect(stored.offer().find(({ name }) => name === "compat-version")!.definition).toEqual(["7.0"]);
 });
+
+test("an edit of the event classes that CONFIG GET omits overrides the cluster's value", () => {
+  const file = fileWith("notify-keyspace-events KEA\n");
+  new ConfiguredNode(file).adopt("notify-keyspace-events", "Ex");
+  writeFileSync(file, "notify-keyspace-events KEAo\n");
+  expect(new ConfiguredNode(file).config.value("notify-keyspace-events")).toContain("o");
+});

@@ -139,3 +139,10 @@ scenario(
     expect(server.volume.read("nodes.conf.settings")).toBeUndefined();
   },
 );
+
+scenario("a change of only the event classes that CONFIG GET omits counts as a change", async (sim) => {
+  const bed = await SettingsBed.start(sim, { replicas: 0 });
+  await bed.set("notify-keyspace-events", "KEA");
+  for (const classes of ["KEAo", "KEAn", "KEA"])
+    expect(await bed.set("notify-keyspace-events", classes)).not.toContain("already");
+});
