@@ -112,7 +112,9 @@ export class RequestContext implements Context {
   notifyOverwrite(oldType: number, key: Slice, database = this.parts.memory.database): void {
     if (oldType === TYPE_NONE) return;
     this.notify(EVENT_OVERWRITTEN, key, database);
-    if (this.keys.typeIn(database, key) !== oldType) this.notify(EVENT_TYPE_CHANGED, key, database);
+    // The new value may have expired already. Its deletion here would be logged before the write.
+    const type = this.keys.asStored(() => this.keys.typeIn(database, key));
+    if (type !== oldType) this.notify(EVENT_TYPE_CHANGED, key, database);
   }
 
   countAsExpired(): void {
