@@ -100,6 +100,8 @@ export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
   "dynamic-hz": "background tasks run in short steps, regardless of the number of clients",
   activerehashing: "hash tables always grow incrementally, as commands run",
   "active-expire-effort": "effort spent on finding expired keys, from 1 to 10",
+  "lazyexpire-nested-arbitrary-keys":
+    "`SCAN` and `RANDOMKEY` in a transaction or a script delete expired keys",
   "lazyfree-lazy-eviction": ALWAYS_LAZY,
   "lazyfree-lazy-expire": ALWAYS_LAZY,
   "lazyfree-lazy-server-del": ALWAYS_LAZY,
@@ -333,7 +335,6 @@ export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
   "hash-seed": "the hash seed cannot be chosen",
   "search-enable-unstable-features": "`REDUCE COLLECT` is always available",
   "import-mode": "a master always expires and evicts keys",
-  "lazyexpire-nested-arbitrary-keys": "keys expire in the same way inside transactions and scripts",
   "active-defrag-cycle-us": "`active-defrag-cycle-max` limits the time for defragmentation",
   "array-slice-size": NO_ARRAYS,
   "array-sparse-kmax": NO_ARRAYS,

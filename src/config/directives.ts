@@ -217,6 +217,7 @@ const keyspace = {
   "dynamic-hz": yes(IGNORED),
   activerehashing: yes(IGNORED),
   "active-expire-effort": count(1, 1, 10),
+  "lazyexpire-nested-arbitrary-keys": yes({ hidden: "row" }),
   // Large values are always freed incrementally, regardless of these five and `replica-lazy-flush`.
   "lazyfree-lazy-eviction": no(),
   "lazyfree-lazy-expire": no(),

@@ -47,7 +47,6 @@ export const PEER_DIRECTIVES = {
   "hash-seed": emptyString(HIDDEN_IGNORED_START),
   "search-enable-unstable-features": no(HIDDEN_IGNORED),
   "import-mode": no(HIDDEN_UNSUPPORTED),
-  "lazyexpire-nested-arbitrary-keys": yes(HIDDEN_IGNORED),
   "active-defrag-cycle-us": count(500, 0, 100000, HIDDEN_IGNORED),
   "array-slice-size": count(4096, 256, 65536, HIDDEN_IGNORED),
   "array-sparse-kmax": count(10, 0, 256, HIDDEN_IGNORED),

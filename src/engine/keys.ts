@@ -8,6 +8,7 @@
 // immediately.
 import {
   EXPIRED_ALIVE,
+  EXPIRED_HIDDEN,
   LOOKUP_PEEK,
   LOOKUP_COUNTED,
   LOOKUP_READ,
@@ -204,6 +205,11 @@ export class Keys {
   /** Runs `work` with expired keys treated as existing until they are actually deleted. */
   asStored<T>(work: () => T): T {
     return this.memory.withExpired(EXPIRED_ALIVE, work);
+  }
+
+  /** Runs `work` with expired keys treated as missing, but not deleted. */
+  hidingExpired<T>(work: () => T): T {
+    return this.memory.withExpired(EXPIRED_HIDDEN, work);
   }
 
   /** Returns true if the database contains the key, even if it has expired. */

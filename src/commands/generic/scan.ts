@@ -89,11 +89,18 @@ export function scan(ctx: Context, args: Args, reply: Reply): void {
   const next = databases.listKeys(cursor, count, true);
   reply.array(2);
   reply.bulkLatin1(String(tag === undefined || next === 0 ? next : BigInt(next) * TAG_RANGE + tag));
-  databases.replyScanned(filterAt(args, patternAt), wanted);
+  withNestedExpiry(ctx, () => databases.replyScanned(filterAt(args, patternAt), wanted));
+}
+
+/** With `lazyexpire-nested-arbitrary-keys no`, a transaction or a script deletes no expired key that it does not name. */
+function withNestedExpiry<T>(ctx: Context, work: () => T): T {
+  const keepsExpired =
+    ctx.client.isExecuting && ctx.server.admin.config.text("lazyexpire-nested-arbitrary-keys") === "no";
+  return keepsExpired ? ctx.keys.hidingExpired(work) : work();
 }
 
 export function randomkey(ctx: Context, _args: Args, reply: Reply): void {
-  const key = ctx.keys.databases.random();
+  const key = withNestedExpiry(ctx, () => ctx.keys.databases.random());
   if (key === undefined) reply.null();
   else reply.bulk(key);
 }
