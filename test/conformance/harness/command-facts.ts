@@ -2,7 +2,6 @@
 // COMMAND DOCS reply to the facts that must equal a peer's.
 import { codeSpans, firstFormula } from "../../support/commands/prose.ts";
 import type { Value } from "../../support/resp.ts";
-import type { Compare } from "./step.ts";
 
 /** What remains of each prose field. A history entry's version contains no prose, and remains whole. */
 const FACTS = new Map<string, (text: string) => string>([
@@ -35,8 +34,3 @@ export function factsOf(value: Value): Value {
     items: items.map((item, i) => factsOfField(i % 2 === 1 ? items[i - 1] : undefined, item)),
   };
 }
-
-export const sameFacts: Compare = (theirs, ours) =>
-  Bun.deepEquals(factsOf(theirs.value), factsOf(ours.value))
-    ? undefined
-    : "the replies differ in more than their wording";

@@ -61,7 +61,7 @@ describe("idempotent producers", () => {
   let theirs: Client, ours: Client;
   beforeAll(async () => {
     theirs = await (await startRedis(scope)).connect();
-    ours = await (await startSlotmesh(scope, { "cluster-enabled": "no", "compat-version": "8" })).connect();
+    ours = await (await startSlotmesh(scope, { "cluster-enabled": "no" })).connect();
   });
 
   async function compare(requests: readonly (readonly Argument[])[]): Promise<void> {

@@ -122,7 +122,7 @@ describe("beside Redis 8.8", () => {
     ["a pinned database", 1, 3],
   ] as const)("random commands through the proxy, on %s", (_, database, protocol) =>
     seeded(async (random) => {
-      const config = { "compat-version": 8, "cluster-node-timeout": 60_000 };
+      const config = { "cluster-node-timeout": 60_000 };
       const settings = { redis_db: database, fan_out: true, compat_version: 8 };
       const { proxy } = await PinnedDeployment.start(scope, { config }, settings);
       const theirs = await pair.servers.theirs.connect({ protocol });

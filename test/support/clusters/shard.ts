@@ -3,7 +3,7 @@
 import { expect } from "bun:test";
 import type { Scope } from "../cleanup.ts";
 import { Client, must } from "../client.ts";
-import { info, nodesOf, untilAgreed, untilOk } from "../cluster.ts";
+import { info, untilAgreed, untilOk } from "../cluster.ts";
 import { eventually } from "../eventually.ts";
 import { freePorts } from "../ports.ts";
 import { type Flags, type Server, startSlotmesh } from "../servers.ts";
@@ -102,13 +102,6 @@ export class Shard {
    */
   untilWritable(ports: readonly number[]): Promise<number> {
     return eventually(() => writeToAny(ports), `one of ${ports.join(", ")} acknowledges a write`);
-  }
-
-  /** Waits until the node at `observer` flags the node at `port` as FAIL. */
-  async untilFailed(port: number, observer: number): Promise<void> {
-    const isFailed = async (): Promise<boolean> =>
-      (await nodesOf(observer)).some((node) => node.port === port && node.flags.includes("fail"));
-    await eventually(isFailed, `${observer} flags ${port} as FAIL`);
   }
 
   /** Expects that a node has all `elements` in `LIST`, in order. Unacknowledged writes may have added others. */
