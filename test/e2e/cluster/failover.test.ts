@@ -1,5 +1,5 @@
-// Tests manual failover, automatic failover, failover on shutdown, and adding and removing a node. No key may
-// be lost, and all nodes must agree on the final configuration.
+// Tests manual failover, automatic failover and failover on shutdown. No key may be lost, and all nodes must agree on
+// the final configuration.
 import { describe, expect, test } from "bun:test";
 import { fileScope } from "../../support/cleanup.ts";
 import {
@@ -73,38 +73,17 @@ describe.each(variants([{ ours: 6 }, { ours: 3, redis: 3 }], 1))("a cluster of %
   });
 });
 
-test.each(variants([{ ours: 6 }, { ours: 3, redis: 3 }], 0))(
-  "with auto-failover-on-shutdown, a replica is promoted before its master exits: %p",
-  async (kinds) => {
-    const { servers, nodes } = await start(kinds);
-    const candidate = nodes.find(isReplica)!;
-    const master = servers.find(
-      ({ port }) => port === nodes.find(({ id }) => id === candidate.master)!.port,
-    )!;
-    const client = await master.connect();
-    await client.ok("CONFIG", "SET", "auto-failover-on-shutdown", "yes");
-    void client.ask("SHUTDOWN").catch(() => {});
-    await master.child.exited;
-    // Check immediately. This rules out an automatic failover, which would first have to wait for the node
-    // timeout.
-    expect(isReplica(await lineOf(candidate.port, candidate.id))).toBe(false);
-    await expectKeys(candidate.port);
-  },
-);
-
-// Outside a soak, redis-cli-cluster.test.ts covers add-node and del-node.
-longTest("redis-cli adds a node and removes it again", async () => {
-  const { servers } = await start({ ours: 6 });
-  const [fresh] = await startNodes(scope, { ours: 1 });
-  const [first] = servers;
-  const added = await redisCli(["--cluster", "add-node", fresh!.address, first!.address]);
-  expect(added).toContain("[OK] New node added correctly.");
-  const ports = [...servers, fresh!].map(({ port }) => port);
-  await untilAgreed(ports);
-  const id = (await redisCli(["-p", fresh!.port, "cluster", "myid"])).trim();
-  const taken = await redisCli(["--cluster", "del-node", first!.address, id]);
-  expect(taken).toContain("CLUSTER RESET SOFT");
-  await untilAgreed(servers.map(({ port }) => port));
-  expect((await nodesOf(fresh!.port)).length).toBe(1);
-  expect(await redisCli(["--cluster", "check", first!.address])).toContain("[OK] All 16384 slots covered.");
+// Outside a soak, sim/whole/scenarios/replica-promotion.test.ts covers the failover on shutdown.
+longTest("with auto-failover-on-shutdown, a Redis replica is promoted before its master exits", async () => {
+  const { servers, nodes } = await start({ ours: 3, redis: 3 });
+  const candidate = nodes.find(isReplica)!;
+  const master = servers.find(({ port }) => port === nodes.find(({ id }) => id === candidate.master)!.port)!;
+  const client = await master.connect();
+  await client.ok("CONFIG", "SET", "auto-failover-on-shutdown", "yes");
+  void client.ask("SHUTDOWN").catch(() => {});
+  await master.child.exited;
+  // Check immediately. This rules out an automatic failover, which would first have to wait for the node
+  // timeout.
+  expect(isReplica(await lineOf(candidate.port, candidate.id))).toBe(false);
+  await expectKeys(candidate.port);
 });

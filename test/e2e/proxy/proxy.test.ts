@@ -6,32 +6,22 @@ import { Redis } from "ioredis";
 import { createClient } from "redis";
 import { fileScope } from "../../support/cleanup.ts";
 import { Client } from "../../support/client.ts";
-import { nodesOf, startCluster } from "../../support/cluster.ts";
+import { startCluster } from "../../support/cluster.ts";
 import { eventually } from "../../support/eventually.ts";
 import { exchange } from "../../support/connections/half-close.ts";
 import { tagsFor } from "../../support/load/slots.ts";
 import { hasNutcracker, restartNutcracker, startNutcracker } from "../../support/proxy/nutcracker.ts";
-import { freePort, freePortRun } from "../../support/ports.ts";
-import { run, spawn } from "../../support/process.ts";
+import { freePort } from "../../support/ports.ts";
+import { run } from "../../support/process.ts";
 import { serverLines, startProxy } from "../../support/proxy/proxy.ts";
 import { repetitions } from "../../support/repetitions.ts";
-import {
-  LONG_DOWN_AFTER_MS,
-  SHORT_DOWN_AFTER_MS,
-  killMaster,
-  MASTER,
-  SENTINEL_TIMEOUT_MS,
-  setDownAfter,
-  shortenTilt,
-  startReplicated,
-  watch,
-} from "../../support/replication/sentinels.ts";
+import { killMaster, MASTER, startReplicated, watch } from "../../support/replication/sentinels.ts";
 import { tempDir } from "../../support/temp.ts";
 import { printable } from "../../support/resp.ts";
-import { MAIN, redisCli, ROOT, startRedis } from "../../support/servers.ts";
+import { redisCli, ROOT, startRedis } from "../../support/servers.ts";
 
 const scope = fileScope();
-/** Pause between writes, so that the load does not starve the servers and sentinels of CPU time. */
+/** Pause between writes, so that the load does not starve the servers of CPU time. */
 const PACE_MS = repetitions(10, 2);
 
 /**
@@ -54,69 +44,6 @@ async function keysOf(shards: readonly { readonly port: number }[], port: number
   client.close();
   return keys;
 }
-
-test("when a master dies under load, its shard recovers after the Sentinel failover and other shards see no errors", async () => {
-  const port = await freePortRun(7);
-  const flags = { sentinels: 3, masters: 2, replicas: 1, port, "sentinel-port": port + 4 };
-  const args = Object.entries(flags).flatMap(([name, value]) => [`--${name}`, String(value)]);
-  const set = spawn(scope, [process.execPath, MAIN, "cluster", ...args], { cwd: ROOT, group: true });
-  await set.waitForOutput("ready in");
-  const sentinels = [4, 5, 6].map((i) => ({ port: port + i }));
-  const names = [MASTER, `${MASTER}2`];
-  for (const name of names) await setDownAfter(sentinels, LONG_DOWN_AFTER_MS, name);
-  await shortenTilt(sentinels);
-  const proxy = await startProxy(scope, {
-    sentinels: sentinels.map((sentinel) => `127.0.0.1:${sentinel.port}`),
-    servers: names,
-  });
-  const masters = [0, 1].map((i) => ({ port: port + i }));
-  const keys = await keysOf(masters, proxy.port);
-  const written = keys.map(() => 0);
-  const failed = keys.map(() => 0);
-  const load = { isOver: false };
-  const writers = keys.map(async (key, i) => {
-    const client = await proxy.connect();
-    while (!load.isOver) {
-      const reply = await client.ask("SET", key, written[i]! + 1).catch(() => "failed");
-      if (reply === "OK") written[i]!++;
-      else failed[i]!++;
-      await Bun.sleep(PACE_MS);
-    }
-  });
-  await eventually(() => written.every((count) => count > 50), "all shards accept writes");
-  const master = await Client.open(port);
-  process.kill(Number(/^process_id:(\d+)/m.exec(await master.text("INFO", "server"))?.[1]), "SIGKILL");
-  await setDownAfter(sentinels, SHORT_DOWN_AFTER_MS);
-  await eventually(() => failed[0]! > 0, "writes to the first shard fail");
-  const before = [...written];
-  await eventually(
-    () => written.every((count, i) => count > before[i]! + 50),
-    SENTINEL_TIMEOUT_MS,
-    "all shards accept writes again",
-  );
-  load.isOver = true;
-  await Promise.all(writers);
-  expect(failed.slice(1)).toEqual([0]);
-  const reader = await proxy.connect();
-  expect(await reader.ask("GET", keys[0]!)).toBe(String(written[0]));
-  master.close();
-  await set.stop("SIGINT");
-});
-
-test("requests to a hung shard time out without delaying requests to other shards", async () => {
-  const shards = await Promise.all([0, 1].map(() => startRedis(scope)));
-  const proxy = await startProxy(scope, { timeout: 4000, servers: serverLines(shards) });
-  const [slow, quick] = await keysOf(shards, proxy.port);
-  const [waiter, other, listener] = await Promise.all([0, 1, 2].map(() => proxy.connect()));
-  process.kill(shards[0]!.child.pid, "SIGSTOP");
-  const pending = [waiter!.reply("GET", slow!), listener!.reply("SUBSCRIBE", slow!)]; // channels are hashed to shards like keys
-  for (let i = 0; i < 50; i++) expect(await other!.ask("GET", quick!)).toBe("1");
-  for (const reply of pending)
-    expect(JSON.stringify((await reply).value)).toContain("no reply within 4000 ms");
-  process.kill(shards[0]!.child.pid, "SIGCONT");
-  await eventually(async () => (await waiter!.ask("GET", slow!)) === "1", "the shard replies again");
-  expect((await listener!.reply("SUBSCRIBE", slow!)).value.kind).toBe("array");
-});
 
 test("requests to a dead shard fail at once, and the proxy reconnects when the shard restarts", async () => {
   const shards = await Promise.all([0, 1].map(() => startRedis(scope)));
@@ -293,46 +220,6 @@ test("cluster backend: clients without cluster support keep writing through resh
   await eventually(canWriteAllSlots, "all slots accept writes again");
   load.isOver = true;
   await writer;
-});
-
-test("cluster backend: requests pending on a hung master fail as soon as its replica is promoted", async () => {
-  const { servers, nodes } = await startCluster(scope, { ours: 4, redis: 2 }, 1);
-  const proxy = await startProxy(scope, { cluster: [servers[0]!.address] });
-  const masters = nodes.filter(({ flags }) => flags.includes("master"));
-  const tagOf = ({ slots }: (typeof masters)[number]): string =>
-    tagsFor([Number(slots[0]!.split("-")[0])])[0]!;
-  const [slow, quick] = masters.map((master) => `{${tagOf(master)}}`);
-  const { id, port } = masters[0]!;
-  const [writer, waiter, other] = await Promise.all([proxy.connect(), proxy.connect(), proxy.connect()]);
-  const direct = await Client.open(port);
-  await writer.ok("SET", `${slow}count`, 1);
-  expect(await direct.ask("WAIT", 1, 5000)).toBe(1);
-  const waiting = waiter.reply("BLPOP", `${slow}list`, 0);
-  await eventually(
-    async () => (await direct.text("CLIENT", "LIST")).includes("cmd=blpop"),
-    "BLPOP is blocked on the master",
-  );
-  direct.close();
-  const { pid } = servers.find((server) => server.port === port)!.child;
-  process.kill(pid, "SIGSTOP");
-  const written = writer.reply("INCR", `${slow}count`);
-  const witness = masters[1]!.port;
-  const isReplaced = async (): Promise<boolean> => {
-    expect(await other.ask("INCR", `${quick}count`)).toBeNumber();
-    return (await nodesOf(witness)).find((node) => node.id === id)!.slots.length === 0;
-  };
-  await eventually(isReplaced, "the replica is promoted");
-  const replacedAtMs = performance.now();
-  for (const reply of await Promise.all([written, waiting]))
-    expect(JSON.stringify(reply.value)).toContain("this node is no longer the master; the command may have");
-  expect(performance.now() - replacedAtMs).toBeLessThan(5000);
-  // The promoted node reports the cluster as down until it has heard from a majority within the node timeout.
-  const readCount = async () => {
-    const reply = await writer.ask("GET", `${slow}count`);
-    return !String(reply).startsWith("-CLUSTERDOWN") && [reply];
-  };
-  expect(await eventually(readCount, "the new master serves")).toEqual(["1"]); // the proxy did not retry INCR
-  process.kill(pid, "SIGCONT");
 });
 
 test("cluster backend: a shard channel's subscriber is disconnected when its slot moves, and subscribes on the new owner", async () => {

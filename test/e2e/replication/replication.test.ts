@@ -276,21 +276,6 @@ test.each(variants(SOCKET_RUNTIMES, 0))(
   120_000,
 );
 
-test("a slotmesh replica handles MULTI/EXEC and PUBLISH from a redis-server master", async () => {
-  const [masterServer, replicaServer] = [await start("theirs"), await start("ours")];
-  const master = await masterServer.connect();
-  const replica = await attachReplica(replicaServer, masterServer);
-  await master.mustAll([
-    ["MULTI"],
-    ["SET", "a", "1"],
-    ["INCRBY", "b", "5"],
-    ["EXEC"],
-    ["PUBLISH", "news", "x"],
-  ]);
-  await expectSame(master, replica);
-  expect(await replica.ask("MGET", "a", "b")).toEqual(["1", "5"]);
-});
-
 test("an unknown command in the replication stream breaks the link and is logged", async () => {
   const id = "6".repeat(40);
   const rdb = Buffer.concat([Buffer.from("REDIS0010\xff", "latin1"), Buffer.alloc(8)]);

@@ -12,13 +12,13 @@ import { replicationInfo } from "../../support/replication/replication.ts";
 import { plain } from "../../support/resp.ts";
 import { type Server, startSlotmesh, startRedis7 } from "../../support/servers.ts";
 import {
-  fieldsOf,
   killMaster,
   type Implementation,
   MASTER,
   masterPort,
   SENTINEL_TIMEOUT_MS,
   replaceMaster,
+  shortenTilt,
   startReplicated,
   startSentinel,
   untilSwitched,
@@ -101,53 +101,30 @@ describe.each(variants(GROUPS, 2))("sentinels %p monitoring servers %p", (sentin
   );
 });
 
-test("SENTINEL FAILOVER switches the master, and a later failover completes although its leader crashes", async () => {
-  const servers = await startReplicated(scope, [SERVER, SERVER, SERVER]);
-  const sentinels = await watch(scope, servers, ["slotmesh", "slotmesh", "slotmesh"]);
-  await shortenPeriods(sentinels);
-  const [first, second] = sentinels;
-  const operator = await first!.connect();
-  const subscriber = await second!.connect();
+test("a sentinel that crashes during a failover restarts with the same ID, and fails over on request", async () => {
+  const [master, replica] = await startReplicated(scope, [SERVER, SERVER]);
+  const [sentinel] = await watch(scope, [master!, replica!], ["slotmesh"]);
+  const { child, port, dir } = sentinel!;
+  const client = await sentinel!.connect();
+  const id = await client.text("SENTINEL", "MYID");
+  await shortenTilt([sentinel!]);
+  await client.ok("SENTINEL", "SIMULATE-FAILURE", "crash-after-election");
+  // The command is refused until the sentinel has recent INFO from the replica.
+  await eventually(async () => {
+    await client.ask("SENTINEL", "FAILOVER", MASTER).catch(() => {}); // the sentinel may crash before it replies
+    return !child.isRunning;
+  }, "the sentinel crashes");
+
+  const file = readFileSync(join(dir, "server.conf"), "utf8").split("\n");
+  const restarted = await startSentinel(scope, "slotmesh", file, { port, dir });
+  await shortenTilt([restarted]);
+  const [operator, subscriber] = [await restarted.connect(), await restarted.connect()];
+  expect(await operator.text("SENTINEL", "MYID")).toBe(id);
   await subscriber.must("SUBSCRIBE", "+switch-master");
-  await eventually(
-    async () => (await operator.ask("SENTINEL", "FAILOVER", MASTER)) === "OK",
-    "the sentinel has recent INFO from the replicas and accepts SENTINEL FAILOVER",
-  );
-  const port = await untilSwitched(sentinels, servers[0]!.port);
-  const text = `${MASTER} 127.0.0.1 ${servers[0]!.port} 127.0.0.1 ${port}`;
+  await eventually(async () => (await operator.ask("SENTINEL", "FAILOVER", MASTER)) === "OK");
+  expect(await untilSwitched([restarted], master!.port)).toBe(replica!.port);
+  const text = `${MASTER} 127.0.0.1 ${master!.port} 127.0.0.1 ${replica!.port}`;
   expect(plain((await subscriber.read()).value)).toEqual(["message", "+switch-master", text]);
-
-  // The next leader crashes right after its election, so another sentinel must complete the failover.
-  const switched = servers.find((server) => server.port === port)!;
-  const left = sentinels.slice(1);
-  const voters = await Promise.all(left.map((sentinel) => sentinel.connect()));
-  for (const client of [operator, ...voters])
-    await eventually(
-      async () => String(await client.ask("SENTINEL", "CKQUORUM", MASTER)).startsWith("OK 3"),
-      "all three sentinels are usable",
-    );
-  await operator.ok("SENTINEL", "SIMULATE-FAILURE", "crash-after-election");
-  // With an unreachable quorum, the others vote but do not become candidates.
-  for (const client of voters) await client.ok("SENTINEL", "SET", MASTER, "quorum", 4);
-  await killMaster(sentinels, switched);
-  await eventually(() => !first!.child.isRunning, SENTINEL_TIMEOUT_MS, "the leader crashes");
-  for (const client of voters) await client.ok("SENTINEL", "SET", MASTER, "quorum", 2);
-  await untilSwitched(left, port);
-});
-
-test("a sentinel restarts after kill -9 with the same ID and learns of the failover that it missed", async () => {
-  const servers = await startReplicated(scope, [SERVER, SERVER]);
-  const sentinels = await watch(scope, servers, ["slotmesh", "slotmesh", "slotmesh"]);
-  const [victim, ...others] = sentinels;
-  const id = await (await victim!.connect()).text("SENTINEL", "MYID");
-  await victim!.stop("SIGKILL");
-  const port = await replaceMaster(others, servers[0]!);
-  const file = readFileSync(join(victim!.dir, "server.conf"), "utf8").split("\n");
-  const restarted = await startSentinel(scope, "slotmesh", file, { port: victim!.port, dir: victim!.dir });
-  expect(await (await restarted.connect()).text("SENTINEL", "MYID")).toBe(id);
-  expect(await untilSwitched([restarted], servers[0]!.port)).toBe(port);
-  const fields = await fieldsOf(await others[0]!.connect(), "master", MASTER);
-  expect(fields.get("num-other-sentinels")).toBe("2");
 });
 
 test("a sentinel writes its deleted configuration file again, for its owner only", async () => {

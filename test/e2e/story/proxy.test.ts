@@ -11,6 +11,7 @@ import {
   LONG_DOWN_AFTER_MS,
   MASTER,
   replaceMaster,
+  SENTINEL_TIMEOUT_MS,
   startReplicated,
   watch,
 } from "../../support/replication/sentinels.ts";
@@ -73,9 +74,20 @@ test("the proxy spreads the keys over the shards, and each replica has the keys 
   expect(counts[0]! + counts[1]!).toBe(KEYS.length);
 });
 
-test("after a failover, a proxy that asks the sentinels serves every key", async () => {
+test("during a failover, a proxy that asks the sentinels serves the other shard, and afterwards every key", async () => {
   const [master, replica] = shards[0]!;
-  expect(await replaceMaster(sentinels, master!)).toBe(replica!.port);
+  const key = await (await shards[1]![0]!.connect()).text("RANDOMKEY");
+  const client = await sentinelProxy.connect();
+  const replies = new Set<unknown>();
+  let isReplaced = false;
+  const replaced = replaceMaster(sentinels, master!).finally(() => (isReplaced = true));
+  const writing = eventually(async () => {
+    replies.add(await client.ask("SET", key, key).catch(String));
+    return isReplaced;
+  }, 2 * SENTINEL_TIMEOUT_MS);
+  expect(await replaced).toBe(replica!.port);
+  await writing;
+  expect([...replies]).toEqual(["OK"]);
   await expectServing(sentinelProxy);
 });
 

@@ -186,6 +186,37 @@ scenario(
   },
 );
 
+scenario("MIGRATESLOTS fails if the migration is cancelled before the target accepts it", async (sim) => {
+  const setup = await setUp(sim);
+  const { source, target } = setup;
+  await whilePaused(target, async () => {
+    const begun = source.connect().call("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", 0, 0, "NODE", target.id);
+    await sim.sleep(100);
+    await source.must("CLUSTER", "CANCELSLOTMIGRATIONS");
+    expect(await begun).toBe("-ERR the slot migration was cancelled");
+  });
+  await expectSettled(setup);
+});
+
+scenario("clients are redirected only with MOVED, and only after the migration", async (sim) => {
+  const { source, target } = await setUp(sim);
+  await source.must("SET", key("present"), 1);
+  sim.network.route(target.host, source.host).extraDelayMs = 20;
+  const client = source.connect();
+  const replies = new Set<string>();
+  const moved = `-MOVED 0 ${target.host}:${PORT}`;
+  const migration = sim.spawn(migrateSlot(sim, source, target, 0));
+  while (!replies.has(moved)) {
+    // A key-by-key migration would reply ASK to the first request, and TRYAGAIN to the second.
+    replies.add(String(await client.call("EXISTS", key("absent"))));
+    replies.add(String(await client.call("EXISTS", key("absent"), key("present"))));
+    await sim.sleep(1);
+  }
+  expect([...replies]).toEqual(["0", "1", moved]);
+  await migration;
+  expect(await target.call("GET", key("present"))).toBe("1");
+});
+
 scenario("FLUSHALL on the source fails the migration, and no key reappears", async (sim) => {
   const setup = await setUp(sim);
   const { source, target } = setup;

@@ -1,0 +1,46 @@
+// What the nodes of a healthy cluster reply to clients that do not route their requests.
+import { expect } from "bun:test";
+import { parseInfo } from "../../../support/info.ts";
+import { PORT } from "../connection.ts";
+import { bedScenario } from "./support/testbed.ts";
+
+const LAYOUT = { replicas: [1, 1, 1] };
+
+bedScenario("a replica redirects writes, and also reads unless READONLY is set", LAYOUT, async (bed) => {
+  const moved = `-MOVED 12539 ${bed.server("m2").host}:${PORT}`;
+  expect(await bed.call("m0", "SET key value")).toBe(moved);
+  await bed.must("m2", "SET key value");
+  await bed.until(() => bed.keyCount("r2a", 12_539) === 1, 1000);
+  const client = bed.server("r2a").connect();
+  expect(await client.call("GET", "key")).toBe(moved);
+  await client.must("READONLY");
+  expect(await client.call("GET", "key")).toBe("value");
+  expect(await client.call("SET", "key", "other")).toBe(moved);
+  await client.must("READWRITE");
+  expect(await client.call("GET", "key")).toBe(moved);
+  expect(await client.call("MGET", "a", "b")).toBe("-CROSSSLOT Keys in request don't hash to the same slot");
+});
+
+bedScenario("CLUSTER INFO reports the state, slots, epochs and message counts", LAYOUT, async (bed) => {
+  await bed.sim.sleep(5000);
+  for (const name of bed.names) {
+    const info = Object.fromEntries(parseInfo(String(await bed.must(name, "CLUSTER INFO"))));
+    expect(info).toMatchObject({
+      cluster_state: "ok",
+      cluster_slots_assigned: "16384",
+      cluster_slots_ok: "16384",
+      cluster_slots_pfail: "0",
+      cluster_slots_fail: "0",
+      cluster_known_nodes: "6",
+      cluster_size: "3",
+      cluster_current_epoch: String(bed.state(name).currentEpoch),
+      cluster_my_epoch: String(bed.state(bed.masterOf(name) ?? name).myself.configEpoch),
+      total_cluster_links_buffer_limit_exceeded: "0",
+    });
+    for (const direction of ["sent", "received"]) {
+      const countOf = (kind: string) => Number(info[`cluster_stats_messages_${kind}${direction}`] ?? 0);
+      expect(countOf("ping_")).toBeGreaterThan(0);
+      expect(countOf("")).toBeGreaterThanOrEqual(countOf("ping_") + countOf("pong_") + countOf("meet_"));
+    }
+  }
+});
