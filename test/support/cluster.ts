@@ -4,11 +4,12 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { readJournal } from "../../src/io/journal.ts";
 import type { Scope } from "./cleanup.ts";
-import { Client, type ConnectOptions } from "./client.ts";
+import { Client, type ConnectOptions, must } from "./client.ts";
 import { DEFAULT_WAIT_MS, eventually } from "./eventually.ts";
 import { parseInfo } from "./info.ts";
 import { freePorts } from "./ports.ts";
 import { redisCli, type Server, startSubject, startRedis7, type Flags } from "./servers.ts";
+import { DETECTION_MS } from "./timeouts.ts";
 
 /** One line of CLUSTER NODES. */
 export interface NodeLine {
@@ -164,13 +165,19 @@ export interface Kinds {
  * Starts cluster-enabled nodes that do not know each other yet. The slotmesh nodes come first in the result.
  */
 export async function startNodes(scope: Scope, kinds: Kinds, flags: Flags = {}): Promise<Server[]> {
-  const config = ["cluster-enabled yes", "cluster-node-timeout 5000", ...PROMPT_REPLICATION];
+  const config = ["cluster-enabled yes", ...PROMPT_REPLICATION];
   const ports = await freePorts((kinds.ours ?? 0) + (kinds.redis ?? 0));
   return Promise.all(
     ports.map((port, i) =>
       (i < (kinds.ours ?? 0) ? startSubject : startRedis7)(scope, flags, { port, config }),
     ),
   );
+}
+
+/** Makes the running nodes detect a failure sooner. Call it after the kill, so that a stall causes no earlier failover. */
+export async function shortenNodeTimeout(servers: readonly Server[]): Promise<void> {
+  for (const server of servers.filter(({ child }) => child.isRunning))
+    await must(server, "CONFIG", "SET", "cluster-node-timeout", String(DETECTION_MS));
 }
 
 /** Node timeout during cluster creation. Long enough for a machine that stalls occasionally. */

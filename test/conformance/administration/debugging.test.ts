@@ -77,7 +77,7 @@ test("watched keys and subscriptions count towards client memory", async () => {
 });
 
 test("DEBUG DROP-CLUSTER-PACKET-FILTER drops cluster bus packets of the given type", async () => {
-  const flags = { "cluster-enabled": "yes", "cluster-node-timeout": 4000 };
+  const flags = { "cluster-enabled": "yes" };
   const [node, other] = await Promise.all([startSlotmesh(scope, flags), startSlotmesh(scope, flags)]);
   const [client, listener, publisher] = await Promise.all([node.connect(), node.connect(), other.connect()]);
   await client.ok("CLUSTER", "MEET", "127.0.0.1", other.port);

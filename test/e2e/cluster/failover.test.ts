@@ -5,6 +5,7 @@ import { fileScope } from "../../support/cleanup.ts";
 import {
   createWithCli,
   nodesOf,
+  shortenNodeTimeout,
   startNodes,
   untilAgreed,
   untilOk,
@@ -66,6 +67,7 @@ describe.each(variants([{ ours: 6 }, { ours: 3, redis: 3 }], 1))("a cluster of %
     const [victim] = replicas;
     const candidate = former.find(({ id }) => id === victim!.master)!;
     await servers.find(({ port }) => port === victim!.port)!.stop("SIGKILL");
+    await shortenNodeTimeout(servers);
     const left = ports.filter((port) => port !== victim!.port);
     await eventually(async () => (await lineOf(left[0]!, candidate.id))?.flags.includes("master"));
     await untilOk(left);

@@ -11,13 +11,12 @@ import type { Answer } from "../../support/clusters/cluster-cli.ts";
 import { fill, type ClusterContents } from "../../support/clusters/cluster-data.ts";
 import { PROMPT_REPLICATION, untilOk } from "../../support/cluster.ts";
 import { longTest } from "../../support/repetitions.ts";
-import { startRedis7 } from "../../support/servers.ts";
+import { startRedis } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 import { type Twin, Twins } from "../../support/clusters/twins.ts";
 
 const CONFIG = [
   "cluster-enabled yes",
-  "cluster-node-timeout 5000",
   // Node b gets two replicas. With a lower barrier, one of them may migrate to another master after 5 s,
   // depending on the random node IDs.
   "cluster-migration-barrier 2",
@@ -149,7 +148,7 @@ describe("a cluster of three masters and two spare nodes", () => {
     await twins.same(`reshard @d --cluster-from #a --cluster-to #e ${flags}`);
     await twins.agreed(ALL);
     await twins.same(
-      `reshard @a --cluster-from #b,#c --cluster-to #e ${flags} --cluster-pipeline 1 --cluster-timeout 5000`,
+      `reshard @a --cluster-from #b,#c --cluster-to #e ${flags} --cluster-pipeline 1 --cluster-timeout 50000`,
     );
     await twins.agreed(ALL);
     await twins.same(
@@ -306,12 +305,12 @@ describe("a cluster of three masters and two spare nodes", () => {
   });
 
   test("set-timeout updates every node and its configuration file", async () => {
-    expect(await twins.same("set-timeout @a 6000")).toContain("4 OK, 0 ERR");
+    expect(await twins.same("set-timeout @a 16000")).toContain("4 OK, 0 ERR");
     expect(await twins.same("set-timeout @a 50")).toContain("less than 100 milliseconds");
     for (const twin of [twins.reference, twins.subject]) {
       for (const name of [...MASTERS, "e"]) {
         const file = readFileSync(join(twin.server(name).dir, "server.conf"), "utf8");
-        expect(file).toMatch(/^cluster-node-timeout 6000$/m);
+        expect(file).toMatch(/^cluster-node-timeout 16000$/m);
       }
     }
   });
@@ -334,7 +333,7 @@ describe("a cluster of three masters and two spare nodes", () => {
       const { subject } = twins;
       const file = readdirSync(subject.dir).find((entry) => entry.includes(`-${subject.server(name).port}-`));
       copyFileSync(join(subject.dir, file ?? ""), join(dir, "dump.rdb"));
-      const loaded = await startRedis7(scope, {}, { dir });
+      const loaded = await startRedis(scope, {}, { dir });
       const digests = [loaded, subject.server(name)].map(async (server) => {
         return (await server.connect()).text("DEBUG", "DIGEST");
       });

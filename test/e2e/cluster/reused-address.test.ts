@@ -4,6 +4,7 @@ import { fileScope } from "../../support/cleanup.ts";
 import {
   createWithCli,
   info,
+  shortenNodeTimeout,
   startNodes,
   untilAgreed,
   untilOk,
@@ -33,6 +34,7 @@ async function loseFirstMaster(masters: readonly Server[], replica: Server): Pro
   await master.ok("SET", KEY, "old");
   await master.must("WAIT", 1, 0);
   await masters[0]!.stop("SIGKILL");
+  await shortenNodeTimeout([...masters, replica]);
   return id;
 }
 

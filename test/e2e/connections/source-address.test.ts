@@ -11,6 +11,7 @@ import { variants } from "../../support/repetitions.ts";
 import { startSlotmesh } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 import { TestCa } from "../../support/tls.ts";
+import { DETECTION_MS } from "../../support/timeouts.ts";
 
 const scope = fileScope();
 const HOST = "127.0.0.21";
@@ -89,7 +90,7 @@ test("a node joins an embedded cluster that has bind", async () => {
 test.each(variants([{ bind: HOST }, { bind: HOST, "bind-source-addr": HOST }], 0))(
   "sentinels fail over with %j",
   async (config) => {
-    const deployment = await startSentinels({ sentinels: 1, config });
+    const deployment = await startSentinels({ sentinels: 1, config, downAfterMs: DETECTION_MS });
     scope.defer(() => deployment.stop());
     const master = deployment.masters[0]!;
     await master.kill();

@@ -5,7 +5,12 @@ import { DashboardClient, spawnDashboard } from "../../support/dashboard-client.
 import { eventually } from "../../support/eventually.ts";
 import { hasPeer, startPeer } from "../../support/peers.ts";
 import { freePortRun } from "../../support/ports.ts";
-import { replaceMaster, startReplicated, watch } from "../../support/replication/sentinels.ts";
+import {
+  patientSentinelDir,
+  replaceMaster,
+  startReplicated,
+  watch,
+} from "../../support/replication/sentinels.ts";
 import { ownAllSlots, startRedis7, startSlotmesh } from "../../support/servers.ts";
 
 const scope = fileScope();
@@ -91,7 +96,8 @@ test("a failover by Redis sentinels is one entry, and the first sentinel may sto
 test("a Sentinel set with a password can be browsed and failed over", async () => {
   const port = await freePortRun(3);
   const shape = ["--sentinels", 1, "--port", port, "--sentinel-port", port + 2, "--requirepass", "secret"];
-  const own = await openPage("cluster", "--dashboard", ...shape);
+  const dir = patientSentinelDir(scope, 1, [port], { name: "default", password: "secret" });
+  const own = await openPage("cluster", "--dashboard", "--dir", dir, ...shape);
   const other = await openPage("dashboard", port + 2, "--pass", "secret");
   await Promise.all([own.untilOk(3), other.untilOk(3)]);
   expect(await other.call("scan", { pattern: "*" })).toEqual({ items: [], failures: [] });

@@ -115,7 +115,7 @@ test("a killed server with appendonly keeps every acknowledged write", async () 
 });
 
 test("a paused master is failed over, and becomes a replica when it resumes", async () => {
-  const cluster = await started(startCluster({ config: { "cluster-node-timeout": DETECTION_MS } }));
+  const cluster = await started(startCluster());
   const client = clientOf(cluster);
   await client.set("key", "before");
   const master = cluster.ownerOf("key");
@@ -124,6 +124,7 @@ test("a paused master is failed over, and becomes a replica when it resumes", as
   const late = await Client.open(master.port);
   master.pause();
   const answer = late.ask("SET", "key", "lost");
+  await cluster.clock.advance(30_000); // a short node timeout would also fail over healthy masters on a busy machine
   expect(await untilNewOwner(cluster, "key", master)).toBe(replica);
   expect(master.role).toBe("master"); // the paused master has not learned about the failover yet
   await eventually(() => must(replica, "SET", "key", "after")); // a stall can take the cluster down briefly
@@ -294,7 +295,7 @@ test("a server that is killed at any point during startup can be restarted", asy
 longTest(
   "sentinels fail over a killed master while one sentinel is down, and both rejoin after a restart",
   async () => {
-    const set = await started(startSentinels());
+    const set = await started(startSentinels({ downAfterMs: DETECTION_MS }));
     const [master] = set.masters;
     const [sentinel] = set.sentinels;
     const [replica] = master!.replicas;

@@ -15,7 +15,6 @@ import { IndexMaintenance } from "../../../src/server/search/maintenance.ts";
 import { testUnderOtherRuntimes } from "../../support/embed/other-runtimes.ts";
 import { IS_LONG_RUN, repetitions } from "../../support/repetitions.ts";
 import { redisCli } from "../../support/servers.ts";
-import { DETECTION_MS } from "../../support/timeouts.ts";
 
 describe("a cluster of three masters with a replica each", () => {
   let cluster: EmbeddedCluster;
@@ -244,7 +243,7 @@ test("events include changes that were reverted before the events were read", as
 });
 
 test("until('failed over') resolves once per failover, whether it is called before or after the promotion", async () => {
-  const cluster = await startCluster({ config: { "cluster-node-timeout": DETECTION_MS } });
+  const cluster = await startCluster({ config: { "cluster-fast-fail": true } });
   try {
     for (const key of ["foo", "bar"]) {
       const master = cluster.ownerOf(key);

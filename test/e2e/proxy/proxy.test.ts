@@ -6,7 +6,7 @@ import { Redis } from "ioredis";
 import { createClient } from "redis";
 import { fileScope } from "../../support/cleanup.ts";
 import { Client } from "../../support/client.ts";
-import { startCluster } from "../../support/cluster.ts";
+import { shortenNodeTimeout, startCluster } from "../../support/cluster.ts";
 import { eventually } from "../../support/eventually.ts";
 import { exchange } from "../../support/connections/half-close.ts";
 import { tagsFor } from "../../support/load/slots.ts";
@@ -215,6 +215,7 @@ test("cluster backend: clients without cluster support keep writing through resh
   expect(errors).toEqual([]);
   const killed = servers.find(({ port }) => port === masters[2]!.port)!;
   await killed.stop("SIGKILL");
+  await shortenNodeTimeout(servers);
   const canWriteAllSlots = async (): Promise<boolean> =>
     (await client.reply("MSET", ...keys.flatMap((key) => [key, 1]))).value.kind !== "error";
   await eventually(canWriteAllSlots, "all slots accept writes again");
@@ -278,9 +279,9 @@ test("cluster backend: a transaction follows its keys during a key-by-key migrat
     await client.ok("MSET", ...keys.flatMap((key) => [key, 1]));
     await to.ok("CLUSTER", "SETSLOT", slot, "IMPORTING", source.id);
     await from.ok("CLUSTER", "SETSLOT", slot, "MIGRATING", target.id);
-    await from.ok("MIGRATE", "127.0.0.1", target.port, keys[0]!, 0, 5000);
+    await from.ok("MIGRATE", "127.0.0.1", target.port, keys[0]!, 0, 60_000);
     expect(await add(...keys)).toMatchObject({ kind: "error" });
-    await from.ok("MIGRATE", "127.0.0.1", target.port, keys[1]!, 0, 5000);
+    await from.ok("MIGRATE", "127.0.0.1", target.port, keys[1]!, 0, 60_000);
     // Both counters reach only 2, so the failed transaction above had no effect.
     expect(await add(...keys)).toMatchObject({ items: [{ text: "2" }, { text: "2" }] });
     from.close();

@@ -6,7 +6,7 @@ import { connect } from "node:net";
 import { fileScope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
 import { startFakeMaster } from "../../support/replication/fakemaster.ts";
-import { eventually } from "../../support/eventually.ts";
+import { DEFAULT_WAIT_MS, eventually } from "../../support/eventually.ts";
 import { repetitions, variants } from "../../support/repetitions.ts";
 import {
   contents,
@@ -137,7 +137,7 @@ describe.each(
     const stats = await master.text("INFO", "stats");
     expect(stats).toContain("sync_full:1\r\n");
     expect(stats).toContain("sync_partial_ok:1\r\n");
-    expect(await master.ask("WAIT", 1, 5000)).toBe(1);
+    expect(await master.ask("WAIT", 1, DEFAULT_WAIT_MS)).toBe(1);
   });
 });
 
@@ -208,7 +208,7 @@ test("min-replicas-to-write and WAIT count the connected replicas", async () => 
   expect(await master.ask("SET", "a", "1")).toBe("-NOREPLICAS Not enough good replicas to write.");
   const replica = await attachReplica(replicaServer, masterServer);
   await eventually(async () => (await master.ask("SET", "a", "1")) === "OK", "the master accepts writes");
-  expect(await master.ask("WAIT", 1, 5000)).toBe(1);
+  expect(await master.ask("WAIT", 1, DEFAULT_WAIT_MS)).toBe(1);
   expect(await master.ask("WAIT", 2, 50)).toBe(1);
   // WAIT without a timeout returns once enough replicas exist, or fails if the master becomes a replica.
   const other = await start("ours");

@@ -4,7 +4,7 @@
 import { beforeAll, describe, expect, test } from "bun:test";
 import { fileScope } from "../../support/cleanup.ts";
 import { nodesOf, untilOk, untilReplicating } from "../../support/cluster.ts";
-import { eventually } from "../../support/eventually.ts";
+import { DEFAULT_WAIT_MS, eventually } from "../../support/eventually.ts";
 import {
   clear,
   isSettled,
@@ -140,7 +140,7 @@ async function runScenario(
   await fixture.fill(source.name);
   await fixture.open(source.name, target.name);
   await fixture.moveKeys(source.name, target.name, SlotFixture.SAMPLES.slice(0, 5));
-  for (const node of [source, target]) expect(await node.client.ask("WAIT", 1, 5000)).toBe(1);
+  for (const node of [source, target]) expect(await node.client.ask("WAIT", 1, DEFAULT_WAIT_MS)).toBe(1);
   const former = await failOver(cluster, failingShard, trigger);
   if (cluster !== clusters[0] && !subjectIsRedis()) await untilOk(cluster.running.map(({ port }) => port)); // slotmesh must recover even before fix runs
   const refused = former.isRunning ? undefined : summarize(await cluster.cli("fix", ENTRY));
@@ -241,7 +241,7 @@ describe("a failover during a reshard under load loses no key", () => {
       for (const tag of moving.tags)
         for (let i = 0; i < KEYS_PER_TAG; i++) wanted.set(`{${tag}}:${i}`, `value ${i} of ${tag}`);
       await source.client.mustAll([...wanted].map(([key, value]) => ["SET", key, value]));
-      expect(await source.client.ask("WAIT", 1, 5000)).toBe(1);
+      expect(await source.client.ask("WAIT", 1, DEFAULT_WAIT_MS)).toBe(1);
 
       // redis-cli refuses to reshard until all nodes agree. Wait until heartbeats have informed the replicas of
       // the slot changes made by the previous test's fix.

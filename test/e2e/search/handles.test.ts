@@ -57,7 +57,7 @@ test.each(Object.entries(HANDLES))("on a %s", async (_, start) => {
 });
 
 longTest("each master of a Sentinel set keeps its own indexes", async () => {
-  await using set = await startSentinels({ masters: 2, replicas: 1 });
+  await using set = await startSentinels({ masters: 2, replicas: 1, downAfterMs: 600_000 });
   const [first, second] = set.masters;
   const namesOf = (): Promise<unknown[]> =>
     Promise.all(set.masters.map((master) => master.command("FT._LIST")));

@@ -8,7 +8,12 @@ import { freePortRun } from "../../support/ports.ts";
 import { type Child, run, spawn } from "../../support/process.ts";
 import { slotmesh, TESTED_RUNTIME } from "../../support/install/runtimes.ts";
 import { variants } from "../../support/repetitions.ts";
-import { SENTINEL_TIMEOUT_MS } from "../../support/replication/sentinels.ts";
+import {
+  MASTER,
+  patientSentinelDir,
+  SENTINEL_TIMEOUT_MS,
+  SHORT_DOWN_AFTER_MS,
+} from "../../support/replication/sentinels.ts";
 import { tempDir } from "../../support/temp.ts";
 import { TestCa } from "../../support/tls.ts";
 
@@ -93,10 +98,14 @@ test("sentinels fail over with the certificates and the aclfile of a configurati
     1,
     "--sentinel-port",
     port + 2,
+    "--dir",
+    patientSentinelDir(scope, 1, [port], { name: "ops", password: PASSWORD }),
   );
   expect(await runSuggested(cluster)).toContain(`${port}\n`);
   expect(await runSuggested(cluster, "sentinel debug tilt-period 100")).toBe("OK\n");
   expect(await cli("chaos", "kill", port, "--port", port)).toContain("was killed");
+  const shorten = `sentinel set ${MASTER} down-after-milliseconds ${SHORT_DOWN_AFTER_MS}`;
+  expect(await runSuggested(cluster, shorten)).toBe("OK\n");
   await eventually(
     async () => (await runSuggested(cluster)).includes(`${port + 1}\n`),
     SENTINEL_TIMEOUT_MS,

@@ -100,7 +100,7 @@ test("redis-cli --tls creates, reshards and fails over a mixed TLS-only cluster 
 
 test("with both ports, each client is sent to the port of its own kind", async () => {
   const [ownPlain, otherPlain, announced] = (await freePorts(3)) as [number, number, number];
-  const flags = { ...FLAGS, "tls-auth-clients": "no", "cluster-node-timeout": 4000 };
+  const flags = { ...FLAGS, "tls-auth-clients": "no" };
   const [own, other] = await Promise.all([
     startSlotmesh(scope, { ...flags, port: ownPlain }, { tls }),
     startRedis7(scope, { ...flags, port: otherPlain }, { tls }),

@@ -3,7 +3,7 @@
 import { expect, test } from "bun:test";
 import { fileScope } from "../../support/cleanup.ts";
 import { Client } from "../../support/client.ts";
-import { eventually } from "../../support/eventually.ts";
+import { DEFAULT_WAIT_MS, eventually } from "../../support/eventually.ts";
 import { startSentinels } from "../../../src/embed/index.ts";
 import { freePortRun } from "../../support/ports.ts";
 import { type Child, spawn } from "../../support/process.ts";
@@ -12,12 +12,13 @@ import {
   LONG_DOWN_AFTER_MS,
   fieldsOf,
   masterPort,
+  patientSentinelDir,
   SENTINEL_TIMEOUT_MS,
   setDownAfter,
+  SHORT_DOWN_AFTER_MS,
   shortenTilt,
 } from "../../support/replication/sentinels.ts";
 import { MAIN, ROOT } from "../../support/servers.ts";
-import { tempDir } from "../../support/temp.ts";
 
 const scope = fileScope();
 
@@ -29,7 +30,6 @@ async function open(port: number, password?: string, username?: string): Promise
 
 interface Set {
   readonly child: Child;
-  readonly port: number;
   readonly sentinelPort: number;
 }
 
@@ -48,20 +48,21 @@ async function startSet(
     [0, 1, 2].map((i) => ({ port: sentinelPort + i })),
     flags["requirepass"]?.toString(),
   );
-  return { child, port, sentinelPort };
+  return { child, sentinelPort };
 }
 
 test("slotmesh cluster --sentinels: a killed master is failed over, and a restart keeps the new roles", async () => {
-  const flags = { masters: 2, replicas: 1, dir: tempDir(scope) };
-  const { child, port, sentinelPort } = await startSet(flags, await freePortRun(7), 4);
+  const port = await freePortRun(7);
+  const flags = { masters: 2, replicas: 1, dir: patientSentinelDir(scope, 3, [port, port + 1]) };
+  const { child, sentinelPort } = await startSet(flags, port, 4);
   const sentinels = await Promise.all([0, 1, 2].map((i) => open(sentinelPort + i)));
   const [sentinel] = sentinels as [Client, ...Client[]];
   expect(await masterPort(sentinel)).toBe(port);
   const watchers = [0, 1, 2].map((i) => ({ port: sentinelPort + i }));
-  await setDownAfter(watchers, 600_000, "mymaster2"); // prevents a failover of the second master on a busy machine
   const master = await open(port);
   const pid = /^process_id:(\d+)/m.exec(await master.text("INFO", "server"))?.[1];
   process.kill(Number(pid), "SIGKILL");
+  await setDownAfter(watchers, SHORT_DOWN_AFTER_MS);
   await eventually(
     async () => (await Promise.all(sentinels.map(masterPort))).every((each) => each === port + 2),
     SENTINEL_TIMEOUT_MS,
@@ -78,18 +79,17 @@ test("slotmesh cluster --sentinels: a killed master is failed over, and a restar
 });
 
 test("a crashed master is restarted after its replica is promoted, and no key is lost", async () => {
-  const flags = { requirepass: "a secret", "enable-debug-command": "yes", dir: tempDir(scope) };
-  const { child, port } = await startSet(flags, await freePortRun(5), 2);
+  const [port, password] = [await freePortRun(5), "a secret"];
+  const dir = patientSentinelDir(scope, 3, [port], { name: "default", password });
+  const { child } = await startSet({ requirepass: password, "enable-debug-command": "yes", dir }, port, 2);
   expect(String(await (await open(port + 2)).ask("SENTINEL", "MASTERS"))).toContain("NOAUTH");
-  const connect = async (to: number): Promise<Client> => {
-    const client = await Client.open(to, { password: "a secret" });
-    scope.defer(() => client.close());
-    return client;
-  };
+  const connect = (to: number): Promise<Client> => open(to, password);
   const master = await connect(port);
   for (let i = 0; i < 20; i++) await master.ok("SET", `key${i}`, i);
-  expect(await master.ask("WAIT", 1, 10_000)).toBe(1);
+  expect(await master.ask("WAIT", 1, DEFAULT_WAIT_MS)).toBe(1);
   await master.ask("DEBUG", "PANIC").catch(() => {});
+  const sentinels = [2, 3, 4].map((i) => ({ port: port + i }));
+  await setDownAfter(sentinels, SHORT_DOWN_AFTER_MS, password);
   await child.waitForOutput(`node ${port} was restarted`, SENTINEL_TIMEOUT_MS);
   await untilLinked(await connect(port));
   expect(await (await connect(port)).ask("DBSIZE")).toBe(20);

@@ -6,7 +6,7 @@ import { chmodSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } f
 import { join } from "node:path";
 import { fileScope, type Scope } from "../../support/cleanup.ts";
 import { Client } from "../../support/client.ts";
-import { eventually } from "../../support/eventually.ts";
+import { DEFAULT_WAIT_MS, eventually } from "../../support/eventually.ts";
 import { repetitions, variants } from "../../support/repetitions.ts";
 import { replicationInfo } from "../../support/replication/replication.ts";
 import { plain } from "../../support/resp.ts";
@@ -84,7 +84,7 @@ describe.each(variants(GROUPS, 2))("sentinels %p monitoring servers %p", (sentin
       const [old] = servers;
       const writer = await old!.connect();
       await writer.ok("SET", "key", "value");
-      await writer.must("WAIT", serverKinds.length - 1, 5000);
+      await writer.must("WAIT", serverKinds.length - 1, DEFAULT_WAIT_MS);
       const port = await replaceMaster(sentinels, old!);
       const promoted = servers.find((server) => server.port === port)!;
       await untilTrue(promoted, async (client) => (await client.ask("GET", "key")) === "value");

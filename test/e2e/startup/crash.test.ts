@@ -278,7 +278,7 @@ describe("embedded nodes", () => {
 
   test("the other nodes of a cluster keep running and take over the crashed node's slots", async () => {
     const crashes: number[] = [];
-    const config = { "enable-debug-command": true, "cluster-node-timeout": DETECTION_MS };
+    const config = { "enable-debug-command": true, "cluster-fast-fail": true };
     const cluster = await startCluster({
       masters: 3,
       replicas: 1,

@@ -1,12 +1,11 @@
 // Station 4: how a cluster of three masters and three replicas routes requests, and when it fails.
 import { expect, test } from "bun:test";
 import { fileScope } from "../../support/cleanup.ts";
-import { clusterInfo, nodesOf, startNodes } from "../../support/cluster.ts";
+import { clusterInfo, nodesOf, shortenNodeTimeout, startNodes } from "../../support/cluster.ts";
 import { eventually } from "../../support/eventually.ts";
 import { untilCaughtUp } from "../../support/replication/replication.ts";
 import type { Server } from "../../support/servers.ts";
 import { KEY_SLOT, runSlotmesh, untilHealthy } from "./steps.ts";
-import { DETECTION_MS } from "../../support/timeouts.ts";
 
 const scope = fileScope();
 
@@ -30,12 +29,9 @@ async function createCluster(): Promise<Pair[]> {
     }));
 }
 
-/** Shortens the node timeout only after the kill, so that a busy machine causes no earlier failover. */
 async function kill(shards: readonly Pair[], ...victims: readonly Server[]): Promise<void> {
   await Promise.all(victims.map((victim) => victim.stop("SIGKILL")));
-  for (const server of shards.flatMap(({ master, replica }) => [master, replica]))
-    if (server.child.isRunning)
-      await (await server.connect()).ok("CONFIG", "SET", "cluster-node-timeout", DETECTION_MS);
+  await shortenNodeTimeout(shards.flatMap(({ master, replica }) => [master, replica]));
 }
 
 async function flagsOf(server: Server, observer: Server): Promise<readonly string[]> {

@@ -105,7 +105,7 @@ test("the timers of running nodes keep working under fake timers and are not fak
 
 test("a cluster starts, fails over and stops under fake timers", async () => {
   jest.useFakeTimers({ now: FAKE_DATE });
-  await using cluster = await startCluster({ config: { "cluster-node-timeout": 5000 } });
+  await using cluster = await startCluster({ config: { "cluster-fast-fail": true } });
   const master = cluster.ownerOf("key");
   await expectRealTime(master);
   await master.stop();

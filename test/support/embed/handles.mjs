@@ -80,7 +80,7 @@ for (const hook of [stop, reset, heal, server.stop, server.restart]) assert.equa
 await stop();
 await assert.rejects(ask(master, "PING"));
 
-const set = await startSentinels({ sentinels: 1 });
+const set = await startSentinels({ sentinels: 1, downAfterMs: 600_000 });
 const addressOf = ({ port, dir }) => ({ host, port, url: urlOf({ port }), dir });
 const [watched] = set.masters;
 const [watchedReplica] = watched.replicas;

@@ -1,8 +1,10 @@
 // Helpers for Sentinel tests: start a standalone master with replicas, and sentinels that monitor it. Each
 // process can be either Redis or slotmesh.
-import { symlinkSync } from "node:fs";
+import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import type { Login } from "../../../src/admin/users/login.ts";
 import type { NodeHandle } from "../../../src/embed/api.ts";
+import { masterName, sentinelFile } from "../../../src/local-cluster/sentinel-files.ts";
 import type { Scope } from "../cleanup.ts";
 import { Client } from "../client.ts";
 import { eventually } from "../eventually.ts";
@@ -70,6 +72,26 @@ export const SHORT_DOWN_AFTER_MS = 3000;
  * for 30 seconds.
  */
 export const SENTINEL_TIMEOUT_MS = 70_000;
+
+/**
+ * Returns a `--dir` for `slotmesh cluster --sentinels`, in which the sentinels' files have a long down-after. With
+ * the launcher's own value of one second, a stall could cause a failover even during the start.
+ * @param masterPorts the first ports of the cluster, one per master
+ */
+export function patientSentinelDir(
+  scope: Scope,
+  sentinels: number,
+  masterPorts: readonly number[],
+  login: Login = { name: "default", password: "" },
+): string {
+  const dir = tempDir(scope);
+  const masters = masterPorts.map((port, i) => ({ name: masterName(i), host: "127.0.0.1", port, login }));
+  for (let i = 1; i <= sentinels; i++) {
+    mkdirSync(join(dir, `sentinel-${i}`));
+    writeFileSync(join(dir, `sentinel-${i}`, "sentinel.conf"), sentinelFile(masters, sentinels, 600_000));
+  }
+  return dir;
+}
 
 export interface WatchOptions {
   readonly downAfterMs?: number;
@@ -175,11 +197,11 @@ export async function killMaster(sentinels: readonly Server[], master: Server): 
 export async function setDownAfter(
   sentinels: readonly Pick<Server, "port">[],
   ms: number,
-  master = MASTER,
+  password?: string,
 ): Promise<void> {
-  const clients = await Promise.all(sentinels.map(({ port }) => Client.open(port)));
+  const clients = await Promise.all(sentinels.map(({ port }) => Client.open(port, { password })));
   await Promise.all(
-    clients.map((client) => client.ok("SENTINEL", "SET", master, "down-after-milliseconds", ms)),
+    clients.map((client) => client.ok("SENTINEL", "SET", MASTER, "down-after-milliseconds", ms)),
   );
   for (const client of clients) client.close();
 }
