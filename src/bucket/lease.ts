@@ -46,7 +46,7 @@ export interface StoredLease extends StoredObject {
 export interface AcquireOptions {
   /** An earlier writer whose process is known to have ended. */
   readonly deadWriter: string | undefined;
-  readonly requestsHandover: boolean;
+  readonly requestsTakeover: boolean;
   readonly timeoutMs: number;
   /** Called once, before the current writer is asked or awaited. An error ends the attempt. */
   beforeWait(current: LeaseRecord): Promise<void>;
@@ -130,14 +130,14 @@ export class Lease {
         } else {
           if (current === undefined) await options.beforeWait(stored.record);
           current = stored.record;
-          if (options.requestsHandover && watch.askedWriter !== current.writer && !current.isReleased)
+          if (options.requestsTakeover && watch.askedWriter !== current.writer && !current.isReleased)
             if (await this.#setSuccessor(stored, this.#self)) watch.askedWriter = current.writer;
         }
       } catch (error) {
         if (current === undefined || !isTransient(error) || monotonicMs() > deadlineMs) throw error;
       }
       if (monotonicMs() > deadlineMs) return this.#withdraw(current, options.timeoutMs);
-      await pause(options.requestsHandover ? SUCCESSOR_POLL_MS : STANDBY_POLL_MS);
+      await pause(options.requestsTakeover ? SUCCESSOR_POLL_MS : STANDBY_POLL_MS);
     }
   }
 

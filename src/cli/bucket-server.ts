@@ -44,27 +44,27 @@ export function serveBucket(node: Node, owner: BucketProcess): void {
   const { isFirst, isExitRequested } = owner;
   const tracker = node.domain.within(() => new ChangeTracker(node, changes));
   const { onCrash, onShutdown } = node;
-  let hasHandedOver = false;
+  let hasYielded = false;
   const replaceNode = (): void => {
     node.log.warn("Waiting as a standby until the bucket is free");
     changes = tracker.changes(false) ?? {};
     node.domain.abort();
     void standBy(owner, node.log);
   };
-  const handOver = (): void =>
+  const yieldLease = (): void =>
     node.shutdown.request(
       { save: false, now: true, force: false },
-      (error) => (hasHandedOver = error === undefined),
+      (error) => (hasYielded = error === undefined),
     );
   const bucket = attachS3Bucket(
     node.layers,
     {},
-    { mayRequestHandover: isFirst, timeoutMs: Infinity, onHandoverRequested: handOver },
+    { mayRequestTakeover: isFirst, timeoutMs: Infinity, onTakeoverRequested: yieldLease },
   );
   node.onCrash = (cause) =>
     bucket.lossText === undefined || isExitRequested() ? onCrash(cause) : replaceNode();
   node.onShutdown = () => {
-    if (!hasHandedOver || isExitRequested()) return onShutdown();
+    if (!hasYielded || isExitRequested()) return onShutdown();
     node.stop();
     replaceNode();
   };

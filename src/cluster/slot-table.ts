@@ -84,7 +84,7 @@ export class SlotTable {
   readonly importing = new Map<number, NodeId>();
   /**
    * This node's slots that it is handing over at the end of an atomic slot migration, each with its target.
-   * Requests for these slots wait until the handover has succeeded or failed (see
+   * Requests for these slots wait until the transfer has succeeded or failed (see
    * requests/ownership-transfer.ts).
    */
   readonly leaving = new SlotMap<NodeId>();

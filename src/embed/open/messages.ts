@@ -11,7 +11,7 @@ export interface BucketAccess {
   readonly endpoint: string | undefined;
   /** True if the application's thread supplies the credentials. */
   readonly hasProvider: boolean;
-  /** False once this process has had a server. It then waits for the lease without a time limit, and asks for no handover. */
+  /** False once this process has had a server. It then waits for the lease without a time limit, and asks for no takeover. */
   readonly isFirstStart: boolean;
   readonly timeoutMs: number;
 }

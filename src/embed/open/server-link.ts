@@ -3,7 +3,7 @@ import { CommandLink } from "../../client/command-link.ts";
 import type { Target } from "../../client/resp-client.ts";
 import { processMs, Sequence } from "../../io/clock.ts";
 import { encodeRequest } from "../../resp/encode.ts";
-import { COMMAND_CLIENT_NAME, isHandoverNotice } from "./handover.ts";
+import { COMMAND_CLIENT_NAME, isTakeoverNotice } from "./takeover-notice.ts";
 
 const CONNECT_TIMEOUT_MS = 2000;
 /** Much shorter than the time for which a stopping server still accepts input. */
@@ -77,7 +77,7 @@ export class ServerLink {
   async #exchange(request: Uint8Array): Promise<Uint8Array | undefined> {
     try {
       const reply = await this.link.askEncoded(request);
-      if (!isHandoverNotice(reply)) return reply;
+      if (!isTakeoverNotice(reply)) return reply;
       this.#onNotice();
     } catch (cause) {
       if (!this.#hasNotice)

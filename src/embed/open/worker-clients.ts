@@ -5,10 +5,10 @@ import { steadyMs } from "../../io/clock.ts";
 import { ownTcpPorts } from "../../io/own-ports.ts";
 import { pollUntil } from "../../io/time/polling.ts";
 import { CHUNK_BYTES } from "../../io/transport/connection.ts";
-import { NEEDS_NO_HANDOVER } from "../../server/base/gates.ts";
+import { NEEDS_NO_TAKEOVER } from "../../server/base/gates.ts";
 import type { ClientConnection } from "../../server/connections/client.ts";
 import type { Node } from "../../server/node.ts";
-import { COMMAND_CLIENT_NAME, HANDOVER_NOTICE } from "./handover.ts";
+import { COMMAND_CLIENT_NAME, TAKEOVER_NOTICE } from "./takeover-notice.ts";
 
 /** The longest wait for requests that run in steps, and for a client that does not read its replies. */
 const FINISH = { intervalMs: 1, timeoutMs: 2000 };
@@ -41,7 +41,7 @@ function isInSequence(client: ClientConnection, newBytes: number): boolean {
  * without its WATCH, and drop the rest of a pipeline. A client that has finished its sequence may not begin another.
  */
 export async function finishSequences({ clients, domain, layers }: Node): Promise<void> {
-  layers.base.gates.set(NEEDS_NO_HANDOVER, true);
+  layers.base.gates.set(NEEDS_NO_TAKEOVER, true);
   const seenBytes = new Map([...clients.all()].map((client) => [client, client.traffic.inputBytes]));
   const states = new Map<ClientConnection, "awaited" | "paused">();
   let ownPorts: ReadonlySet<number> | undefined;
@@ -88,7 +88,7 @@ export async function disconnectClients({ clients, domain, layers }: Node): Prom
           "If such a client reconnects, its next transaction runs without WATCH.",
       );
     for (const client of normal) {
-      if (client.name === COMMAND_CLIENT_NAME && !client.isFinishing) client.push(bytesOf(HANDOVER_NOTICE));
+      if (client.name === COMMAND_CLIENT_NAME && !client.isFinishing) client.push(bytesOf(TAKEOVER_NOTICE));
       client.end();
     }
   });

@@ -93,9 +93,9 @@ async function attachBucket(created: Node, access: BucketAccess): Promise<void> 
     created.layers,
     { credentials, endpoint, region },
     {
-      mayRequestHandover: isFirstStart,
+      mayRequestTakeover: isFirstStart,
       timeoutMs: isFirstStart ? access.timeoutMs : Infinity,
-      onHandoverRequested: (host) =>
+      onTakeoverRequested: (host) =>
         void starting!.then(() =>
           stop(`the server on ${host} has taken over ${created.config.text("bucket")}. ${STANDBY}`),
         ),
@@ -217,7 +217,7 @@ async function shipLastWrites({ directory, domain, layers }: Node): Promise<stri
     layers.writes.pauses.begin("shutdown", "all", Infinity);
     return bucket!.requestFinalSync();
   });
-  // A handover keeps the lease as long as the bucket lacks a write, because the successor would start without it.
+  // A takeover keeps the lease as long as the bucket lacks a write, because the successor would start without it.
   const check = (): boolean | string => {
     const result = hasStopped || outcomeOf();
     return isStopRequested ? result : result === true;

@@ -58,7 +58,7 @@ export const NEEDS_OWN_ADDRESS = 67108864;
 /** Closed while subscribers follow a pinned database to this node. See cluster/bound/subscriber-gate.ts. */
 export const NEEDS_SUBSCRIBERS = 134217728;
 /** Closed while a server of `openServer` waits for the end of its clients' watches. Needed by WATCH. */
-export const NEEDS_NO_HANDOVER = 268435456;
+export const NEEDS_NO_TAKEOVER = 268435456;
 /** Closed while a replica may lack commands. Needed by the writes that Redis 7.0 without modules would skip. */
 export const NEEDS_CAPABLE_REPLICAS = 1073741824;
 /** Closed while faults are injected. */
@@ -132,7 +132,7 @@ export class Gates {
       needsOf(flags) |
       (mayCountSubscribers || fullName === "client|setinfo" ? NEEDS_SUBSCRIBERS : 0) |
       (DATA_COMMANDS.has(fullName) ? NEEDS_ACKS : 0) |
-      (fullName === "watch" ? NEEDS_NO_HANDOVER : 0) |
+      (fullName === "watch" ? NEEDS_NO_TAKEOVER : 0) |
       (command.replicaFeature !== undefined || (flags & MODULE_WRITE) === MODULE_WRITE
         ? NEEDS_CAPABLE_REPLICAS
         : 0) |

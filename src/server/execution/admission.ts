@@ -18,7 +18,7 @@ import {
   NEEDS_MEMORY,
   NEEDS_NO_FAILOVER,
   NEEDS_NO_FAULT,
-  NEEDS_NO_HANDOVER,
+  NEEDS_NO_TAKEOVER,
   NEEDS_NORMAL_CLIENT,
   NEEDS_OWN_ADDRESS,
   NEEDS_PEER,
@@ -158,7 +158,7 @@ export class Admission {
     const conflict = (closed & NEEDS_OWN_ADDRESS) === 0 ? undefined : this.address?.check(id, client);
     if (conflict !== undefined) return conflict;
     if ((closed & PAUSE_GATES) !== 0) return POSTPONE;
-    if ((closed & NEEDS_NO_HANDOVER) !== 0 && !client.isWatching && client.transaction === undefined)
+    if ((closed & NEEDS_NO_TAKEOVER) !== 0 && !client.isWatching && client.transaction === undefined)
       return POSTPONE;
     if ((closed & NEEDS_SUBSCRIBERS) !== 0 && this.subscribers.postpones(id, client)) return POSTPONE;
     // The element may have arrived after the close, and would be lost. The EOF ends the postponed client.

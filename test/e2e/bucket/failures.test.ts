@@ -12,7 +12,7 @@ import { errorReply, okReply, startMockStore } from "../../support/s3/mock-store
 import {
   askRestored,
   failureOf,
-  HANDOVER_LEASE,
+  TAKEOVER_LEASE,
   keysAt,
   newMachine,
   openFailure,
@@ -220,7 +220,7 @@ describe.concurrent.skipIf(!hasStore("minio"))("openServer with a real store", (
   test("a server that cannot ship its last write does not hand the bucket over", async () => {
     const url = store.freshUrl();
     const relay = await StoreRelay.start(scope, store.port);
-    const others = { config: HANDOVER_LEASE, onError: () => {} };
+    const others = { config: TAKEOVER_LEASE, onError: () => {} };
     await using old = await openServer(
       await newMachine(scope, store, { url, endpoint: relay.endpoint }, others),
     );

@@ -11,7 +11,7 @@ import { freePort } from "../../support/ports.ts";
 import {
   askRestored,
   failureOf,
-  HANDOVER_LEASE,
+  TAKEOVER_LEASE,
   keysAt,
   newMachine,
   openFailure,
@@ -89,7 +89,7 @@ describe.concurrent.skipIf(!hasStore("minio"))("openServer with a bucket", () =>
     const errors: string[] = [];
     const onError = ({ message }: Error): void => void errors.push(message);
     await using old = await openServer(
-      await newMachine(scope, store, { url }, { config: HANDOVER_LEASE, onError }),
+      await newMachine(scope, store, { url }, { config: TAKEOVER_LEASE, onError }),
     );
     const client = await Client.open(old.port, { password: new URL(old.url).password });
     let acknowledged = 0;
@@ -112,7 +112,7 @@ describe.concurrent.skipIf(!hasStore("minio"))("openServer with a bucket", () =>
 
   test("close() ends a standby, and the new machine keeps the bucket", async () => {
     const url = store.freshUrl();
-    const options = await newMachine(scope, store, { url }, { config: HANDOVER_LEASE, onError: () => {} });
+    const options = await newMachine(scope, store, { url }, { config: TAKEOVER_LEASE, onError: () => {} });
     await using old = await openServer(options);
     await using next = await openServer(await newMachine(scope, store, { url }));
     await eventually(async () =>

@@ -9,7 +9,7 @@ import { slotmesh } from "../../support/install/runtimes.ts";
 import { freePort, freePortRun } from "../../support/ports.ts";
 import { run } from "../../support/process.ts";
 import { errorReply, MOCK_KEYS, startMockStore } from "../../support/s3/mock-store.ts";
-import { askRestored, failureOf, HANDOVER_LEASE, SHORT_LEASE } from "../../support/s3/opened-servers.ts";
+import { askRestored, failureOf, TAKEOVER_LEASE, SHORT_LEASE } from "../../support/s3/opened-servers.ts";
 import { type Flags, type Server, startSlotmesh } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 
@@ -60,9 +60,9 @@ describe.concurrent.skipIf(!hasStore("minio"))("slotmesh server --bucket", () =>
     expect(await (await (await start(url)).connect()).must("GET", "count")).toBe("20");
   });
 
-  test("after a handover, the process is a standby, and serves again when its successor stops", async () => {
+  test("after a takeover, the process is a standby, and serves again when its successor stops", async () => {
     const url = store.freshUrl();
-    const old = await start(url, HANDOVER_LEASE);
+    const old = await start(url, TAKEOVER_LEASE);
     await (await old.connect()).must("INCR", "count");
     const next = await start(url);
     await old.child.waitForOutput("Waiting as a standby");
@@ -77,7 +77,7 @@ describe.concurrent.skipIf(!hasStore("minio"))("slotmesh server --bucket", () =>
 
   test("a standby outlasts a failed start, and keeps the password and the users that clients have set", async () => {
     const url = store.freshUrl();
-    const old = await start(url, HANDOVER_LEASE);
+    const old = await start(url, TAKEOVER_LEASE);
     const client = await old.connect();
     await client.ok("CONFIG", "SET", "requirepass", "secret");
     await client.ok("ACL", "SETUSER", "reader", "on", ">other", "~*", "+@read");
@@ -108,7 +108,7 @@ describe.concurrent.skipIf(!hasStore("minio"))("slotmesh server --bucket", () =>
 
   test("a standby exits with 0 on SIGTERM, and its successor keeps the bucket", async () => {
     const url = store.freshUrl();
-    const old = await start(url, HANDOVER_LEASE);
+    const old = await start(url, TAKEOVER_LEASE);
     const next = await (await start(url)).connect();
     await old.child.waitForOutput(/Waiting as a standby[^]*Waiting for the server/);
     const { code, output } = await old.child.stop();

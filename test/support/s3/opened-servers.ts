@@ -15,7 +15,7 @@ import { tempDir } from "../temp.ts";
 /** The shortest lease, for a test that waits until the lease of a killed server has expired. */
 export const SHORT_LEASE = { "bucket-lease-time": 1000 } as const;
 /** A server finds a successor's request at its next renewal. This lease still outlasts a stall of seconds. */
-export const HANDOVER_LEASE = { "bucket-lease-time": 8000 } as const;
+export const TAKEOVER_LEASE = { "bucket-lease-time": 8000 } as const;
 /** Concurrent tests start a dozen worker threads at once. On a busy machine, that exceeds the default of 30 s. */
 const START_TIMEOUT_MS = 200_000;
 

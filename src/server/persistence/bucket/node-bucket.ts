@@ -36,11 +36,11 @@ export interface BucketOptions {
   /** The name of this machine. */
   readonly host: string;
   /** False for a server that has been replaced. It would otherwise ask for the lease again. */
-  readonly mayRequestHandover: boolean;
+  readonly mayRequestTakeover: boolean;
   /** How long to wait for another server's lease. */
   readonly timeoutMs: number;
   /** Called after each renewal while another server asks for the lease. The owner must stop the node in an orderly way. */
-  onHandoverRequested(host: string): void;
+  onTakeoverRequested(host: string): void;
   onError?(text: string): void;
   /** Called for each reply of the store, which shows that a start or a stop has not stalled. */
   onProgress?(): void;
@@ -99,7 +99,7 @@ export class NodeBucket implements BucketLink {
       await refuseBackup(bucket);
       await lease.acquire({
         deadWriter: directory.mark?.origin === origin ? directory.mark.writer : undefined,
-        requestsHandover: this.options.mayRequestHandover && config.flag("bucket-takeover"),
+        requestsTakeover: this.options.mayRequestTakeover && config.flag("bucket-takeover"),
         timeoutMs: this.options.timeoutMs,
         beforeWait: async (current) => {
           await survey(current.logEnd); // a server that cannot start must not interrupt a working one
@@ -299,7 +299,7 @@ export class NodeBucket implements BucketLink {
     if (this.#phase !== "serving" || rival === undefined || this.#writer!.logTask.problem !== undefined)
       return;
     this.parts.log.notice(`Handing ${url} over to the server on ${hostOf(rival)}`);
-    this.options.onHandoverRequested(hostOf(rival));
+    this.options.onTakeoverRequested(hostOf(rival));
   }
 
   #onLost(): void {

@@ -19,8 +19,8 @@ export class BucketServer extends Server {
   onSetUp: () => void = () => {};
   /** Called when a process begins to accept clients. */
   onReady: () => void = () => {};
-  /** Called when a shutdown or a handover has succeeded, before the node stops. */
-  onShutdown: (isHandover: boolean) => void = () => {};
+  /** Called when a shutdown or a takeover has succeeded, before the node stops. */
+  onShutdown: (isTakeover: boolean) => void = () => {};
   #link: NodeBucket | undefined;
   #isServing = false;
   /** True if the last process was replaced by another server. */
@@ -64,13 +64,13 @@ export class BucketServer extends Server {
 
   protected override setUp(node: Node): void {
     const { onShutdown } = node;
-    const mayRequestHandover = !this.#isStandby;
-    let hasHandedOver = false;
+    const mayRequestTakeover = !this.#isStandby;
+    let hasYielded = false;
     this.#isStandby = false;
     this.startError = this.#link = undefined;
     node.onShutdown = () => {
-      this.#isStandby = hasHandedOver;
-      this.onShutdown(hasHandedOver);
+      this.#isStandby = hasYielded;
+      this.onShutdown(hasYielded);
       onShutdown();
     };
     this.onSetUp();
@@ -79,10 +79,10 @@ export class BucketServer extends Server {
     this.#link = new NodeBucket(bucketPartsOf(node.layers), {
       store: this.bucket.storeOf(this.process!),
       host: this.name,
-      mayRequestHandover,
+      mayRequestTakeover,
       timeoutMs: this.timeoutMs,
-      onHandoverRequested: () =>
-        node.shutdown.request(request, (error) => (hasHandedOver = error === undefined)),
+      onTakeoverRequested: () =>
+        node.shutdown.request(request, (error) => (hasYielded = error === undefined)),
       onError: (text) => void this.errors.push(text),
     });
   }

@@ -99,7 +99,7 @@ export class Checker {
     this.#directories.set(server, []);
     server.onSetUp = () => this.#onSetUp(server);
     server.onReady = () => guarded(() => this.#onReady(this.runOf(server)));
-    server.onShutdown = (isHandover) => guarded(() => this.#onShutdown(server, isHandover));
+    server.onShutdown = (isTakeover) => guarded(() => this.#onShutdown(server, isTakeover));
     server.exitListeners.add(() => guarded(() => this.#onExit(this.runOf(server))));
   }
 
@@ -215,8 +215,8 @@ export class Checker {
     this.#lastServer = server;
   }
 
-  #onShutdown(server: BucketServer, isHandover: boolean): void {
-    this.count(isHandover ? "handovers" : "shutdowns");
+  #onShutdown(server: BucketServer, isTakeover: boolean): void {
+    this.count(isTakeover ? "requestedTakeovers" : "shutdowns");
     const run = this.runOf(server);
     run.hasShutDown = true;
     this.requireShipped(run, run.acknowledgedLength, `${server.name} has stopped before it had shipped`);

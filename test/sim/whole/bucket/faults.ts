@@ -168,7 +168,7 @@ export class Faults {
     void server.connect().pipeline([args], MAX_STALL_MS);
   }
 
-  /** Restarts a waiting server, which then asks for a handover. */
+  /** Restarts a waiting server, which then asks for a takeover. */
   #deploy(): void {
     const waiting = this.servers.filter(({ isServing }) => !isServing);
     if (waiting.length === 0) return;

@@ -120,7 +120,7 @@ bucketScenario(
 );
 
 bucketScenario(
-  "a handover loses no write, and the old server returns when the new one stops",
+  "a takeover loses no write, and the old server returns when the new one stops",
   async (bed, sim) => {
     const directives = { "bucket-lease-time": 20_000 };
     const old = await bed.start(bed.add(directives));
@@ -157,7 +157,7 @@ bucketScenario("a replaced server does not log that the bucket works again", asy
 
 const LONG_SCRIPT = `redis.call('INCR', 'b') ${GATE} return redis.call('INCR', 'b')`;
 
-bucketScenario("a handover ships a script that ends while the last entry is on its way", async (bed, sim) => {
+bucketScenario("a takeover ships a script that ends while the last entry is on its way", async (bed, sim) => {
   const old = await bed.start();
   let failsFrom = "log/";
   const attempted: string[] = [];
@@ -209,7 +209,7 @@ bucketScenario("a server that gives up waiting names the writer", async (bed) =>
   );
 });
 
-bucketScenario("the writer returns if the server that asked for a handover has died", async (bed, sim) => {
+bucketScenario("the writer returns if the server that asked for a takeover has died", async (bed, sim) => {
   const old = await bed.start();
   await old.must("SET", "a", 1);
   const next = bed.add().start();

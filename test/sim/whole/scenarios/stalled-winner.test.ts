@@ -78,7 +78,7 @@ bedScenario(
 );
 
 bedScenario(
-  "a master that restarts after a failed handover at shutdown still overrules the winner",
+  "a master that restarts after a failed failover on shutdown still overrules the winner",
   layoutWith({ "auto-failover-on-shutdown": "yes", appendonly: "yes" }),
   async (bed) => {
     const writer = await SetWriter.start(bed, 0, 200);

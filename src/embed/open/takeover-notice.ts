@@ -5,6 +5,6 @@
 export const COMMAND_CLIENT_NAME = "slotmesh-command";
 
 /** A push message. On a RESP2 connection, no command or script can reply with one. */
-export const HANDOVER_NOTICE = ">1\r\n+handover\r\n";
+export const TAKEOVER_NOTICE = ">1\r\n+handover\r\n";
 
-export const isHandoverNotice = (reply: Uint8Array): boolean => reply[0] === HANDOVER_NOTICE.charCodeAt(0);
+export const isTakeoverNotice = (reply: Uint8Array): boolean => reply[0] === TAKEOVER_NOTICE.charCodeAt(0);
