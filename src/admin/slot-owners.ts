@@ -17,10 +17,7 @@ export function rangesByLabel(labels: readonly (string | undefined)[]): Map<stri
   let start = 0;
   labels.forEach((label, end) => {
     if (label === labels[end + 1]) return;
-    if (label !== undefined) {
-      if (!groups.has(label)) groups.set(label, []);
-      groups.get(label)!.push({ start, end });
-    }
+    if (label !== undefined) groups.getOrInsert(label, []).push({ start, end });
     start = end + 1;
   });
   return groups;

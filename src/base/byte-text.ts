@@ -45,8 +45,8 @@ export const isUnicode = (text: string): boolean => fromUnicode(toUnicode(text))
 export const textOrBytes = (text: string): string | Uint8Array =>
   isUnicode(text) ? toUnicode(text) : bytesOf(text);
 
-/** Truncates the text at the first NUL byte, like a C string. */
-export function untilZero(text: string): string {
-  const end = text.indexOf("\0");
-  return end < 0 ? text : text.slice(0, end);
+/** Returns the bytes before the first NUL, as C reads a string. */
+export function beforeNul(bytes: Uint8Array): Uint8Array {
+  const end = bytes.indexOf(0);
+  return end < 0 ? bytes : bytes.subarray(0, end);
 }

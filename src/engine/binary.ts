@@ -37,13 +37,10 @@ export class EngineMissing extends Error {}
  * instructions, if the file is missing.
  */
 export function engineModule(): WebAssembly.Module {
-  let found = compiled.get(chosen);
-  if (found === undefined) {
+  return compiled.getOrInsertComputed(chosen, () => {
     const bytes = read(chosen);
-    found = { module: new WebAssembly.Module(bytes), bytes };
-    compiled.set(chosen, found);
-  }
-  return found.module;
+    return { module: new WebAssembly.Module(bytes), bytes };
+  }).module;
 }
 
 /** Returns the bytes of the running module. The file on disk may have changed since it was loaded. */

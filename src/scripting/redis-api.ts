@@ -1,7 +1,7 @@
 // The `redis` table of the Lua API: `redis.call`, `redis.pcall`, `redis.log` and the other functions and
 // constants.
 import { STATE_ARGC } from "../../assembly/abi.ts";
-import { byteText } from "../base/byte-text.ts";
+import { beforeNul, byteText } from "../base/byte-text.ts";
 import type { ReplyArena } from "../engine/arena.ts";
 import type { RequestArena } from "../engine/request-memory.ts";
 import { REDIS_VERSION } from "../resp/redis-version.ts";
@@ -10,7 +10,7 @@ import { POLL_INTERVAL } from "./lua/imports.ts";
 import type { HostFunction, Lua } from "./lua/lua.ts";
 import { REPLICATE_ALL, REPLICATE_AOF, REPLICATE_REPLICAS, type ScriptHost } from "./script-host.ts";
 import type { BadArguments, CallArguments } from "./values/call-arguments.ts";
-import { beforeNul, withoutLeadingBreaks, withoutTrailingBreaks } from "./values/line-text.ts";
+import { withoutLeadingBreaks, withoutTrailingBreaks } from "./values/line-text.ts";
 import { pushError, ReplyValues } from "./values/reply-values.ts";
 
 const BAD_ARGUMENTS: Readonly<Record<BadArguments, string>> = {

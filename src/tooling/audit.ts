@@ -1,7 +1,7 @@
 // `bun run audit`: asks the registry for advisories about the packages that slotmesh bundles. A user's `npm audit`
 // cannot see them, because the package declares no dependencies. The executables bundle no further packages.
 import { spawnSync } from "node:child_process";
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempDisposableSync, readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { NOTICES_FILE, packagesIn } from "./notices.ts";
@@ -19,20 +19,16 @@ function main(): void {
     dependencies[alias] = `npm:${name}@${version}`;
     packages[`node_modules/${alias}`] = { name, version };
   }
-  const project = mkdtempSync(join(tmpdir(), "slotmesh-audit-"));
-  try {
-    writeFileSync(`${project}/package.json`, JSON.stringify({ dependencies }));
-    writeFileSync(`${project}/package-lock.json`, JSON.stringify({ lockfileVersion: 3, packages }));
+  using project = mkdtempDisposableSync(join(tmpdir(), "slotmesh-audit-"));
+    writeFileSync(`${project.path}/package.json`, JSON.stringify({ dependencies }));
+    writeFileSync(`${project.path}/package-lock.json`, JSON.stringify({ lockfileVersion: 3, packages }));
     // `bun run` may pass on the checkout's .npmrc, which turns lock files off.
     const { status, error } = spawnSync("npm", ["audit", "--package-lock"], {
-      cwd: project,
+      cwd: project.path,
       stdio: "inherit",
     });
     if (error !== undefined) throw error;
     process.exitCode = status ?? 1;
-  } finally {
-    rmSync(project, { recursive: true, force: true });
-  }
 }
 
 await runScript("audit", main);

@@ -83,7 +83,7 @@ class Supervisor implements Supervised {
       withLink(this.connectTo(node), (link) =>
         retryOn("LOADING ", steadyMs() + this.#readyTimeoutMs(), () => link.ask("PING")),
       ),
-    onAllExited: () => this.#end(),
+    onAllExited: () => this.#ended.resolve(),
   });
   readonly nodes = this.#processes.nodes;
   readonly #links: CommandLink[] = [];
@@ -94,11 +94,8 @@ class Supervisor implements Supervised {
   #isStopping = false;
   #isStopRequested = false;
   #stopRequestedAtMs = 0;
-  #end: () => void = () => {};
   /** Resolves when a stop is requested or the last node has exited. */
-  readonly #ended = new Promise<void>((resolve) => {
-    this.#end = resolve;
-  });
+  readonly #ended = Promise.withResolvers<void>();
 
   constructor(private readonly plan: ClusterPlan) {
     this.#formation =
@@ -137,7 +134,7 @@ class Supervisor implements Supervised {
           rest: rest?.endpoint,
           proxy: this.#proxy?.endpoint,
         });
-        await this.#ended;
+        await this.#ended.promise;
         control?.stop();
         await dashboard?.stop();
         await rest?.stop();
@@ -184,7 +181,7 @@ class Supervisor implements Supervised {
     this.#isStopping = true;
     if (!this.plan.isJson) print("stopping all nodes\n");
     for (const link of this.#links) link.close();
-    this.#end();
+    this.#ended.resolve();
   }
 
   /** Handles a second stop signal: kills all nodes, even those that are still saving. */

@@ -39,7 +39,7 @@ const SUBCOMMANDS: Readonly<Record<string, readonly [min: number, max: number, r
   "client-eviction": [2, 2, clientEviction],
   clusterlink: [5, 5, killLinks],
   "config-rewrite-force-all": [2, 2, rewriteWholeConfig],
-  digest: [2, 2, (ctx, _args, reply) => reply.simple(hex(ctx.rdb.digest()))],
+  digest: [2, 2, (ctx, _args, reply) => reply.simple(ctx.rdb.digest().toHex())],
   "digest-value": [2, Infinity, digestValues],
   "drop-cluster-packet-filter": [3, 3, dropMessages],
   error: [3, 3, (_ctx, args, reply) => reply.error(args.latin1(2))],
@@ -216,17 +216,13 @@ function reload(ctx: Context, args: Args, reply: Reply): void {
 
 function digestValues(ctx: Context, args: Args, reply: Reply): void {
   reply.array(args.count - 2);
-  for (let i = 2; i < args.count; i++) reply.simple(hex(ctx.rdb.digestOf(args.at(i))));
+  for (let i = 2; i < args.count; i++) reply.simple(ctx.rdb.digestOf(args.at(i)).toHex());
 }
 
 /** DEBUG SET-DISABLE-DENY-SCRIPTS: lets scripts call commands flagged `noscript`, for tests. */
 function allowInScripts({ server }: Context, args: Args, reply: Reply): void {
   server.scripting.allowsAll = args.equals(2, "1");
   reply.ok();
-}
-
-function hex(bytes: Uint8Array): string {
-  return Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");
 }
 
 function setActiveExpire(ctx: Context, args: Args, reply: Reply): void {

@@ -4,6 +4,7 @@
 // An ALPHA comparison normally stops at the first NUL byte, like a C string comparison. Whole values are
 // compared if the result must be identical on every node (`isStored`), as with STORE.
 import { Buffer } from "node:buffer";
+import { beforeNul } from "../../base/byte-text.ts";
 import type { Elements } from "../../engine/elements.ts";
 import { SORT_NOT_DOUBLE } from "../../resp/errors.ts";
 import type { Slice } from "../../resp/reply.ts";
@@ -84,7 +85,7 @@ function byNumber(
 }
 
 function byText(ctx: Context, { by, isStored }: SortOrder, elements: Elements): Comparison {
-  const part = isStored ? (bytes: Uint8Array): Uint8Array => bytes : untilZero;
+  const part = isStored ? (bytes: Uint8Array): Uint8Array => bytes : beforeNul;
   if (by === undefined) return (a, b) => elements.compare(a, b, !isStored);
   const weights = Array.from({ length: elements.count }, (_, i) => {
     const found = lookUp(ctx, by, elements.at(i));
@@ -97,11 +98,6 @@ function byText(ctx: Context, { by, isStored }: SortOrder, elements: Elements): 
       ? Number(y === undefined) - Number(x === undefined)
       : Buffer.compare(x, y);
   };
-}
-
-function untilZero(bytes: Uint8Array): Uint8Array {
-  const end = bytes.indexOf(0);
-  return end < 0 ? bytes : bytes.subarray(0, end);
 }
 
 const MINUS = 45;

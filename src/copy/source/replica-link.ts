@@ -131,10 +131,10 @@ export class ReplicaLink {
     throw isTemporary(line.slice(1)) ? new PsyncPostponed(message) : new PsyncRefused(message);
   }
 
-  /** Like `psync`, but repeats the request for up to a minute while the master postpones it. */
-  psyncWhenReady(from?: StreamPosition): Promise<SyncStart> {
+  /** Requests a full resync, and repeats the request for up to a minute while the master postpones it. */
+  psyncWhenReady(): Promise<SyncStart> {
     const isPostponed = (error: unknown): boolean => error instanceof PsyncPostponed;
-    return retryWhile(isPostponed, () => this.psync(from), {
+    return retryWhile(isPostponed, () => this.psync(), {
       intervalMs: RETRY_MS,
       timeoutMs: READY_TIMEOUT_MS,
     });

@@ -21,8 +21,7 @@ const cache = new WeakMap<Dataset, WeakMap<Node, { slots: string; batches: reado
 
 /** Returns the commands for the keys of a master's slots. Throws OUT_OF_MEMORY. */
 export function keyCommands(node: Node, dataset: Dataset, ranges: readonly SlotRange[]): readonly Batch[] {
-  if (!cache.has(dataset)) cache.set(dataset, new WeakMap());
-  const byMaster = cache.get(dataset)!;
+  const byMaster = cache.getOrInsertComputed(dataset, () => new WeakMap());
   const slots = JSON.stringify(ranges);
   if (byMaster.get(node)?.slots !== slots)
     byMaster.set(node, { slots, batches: derive(node, dataset, ranges) });

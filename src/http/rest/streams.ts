@@ -24,10 +24,9 @@ const HEARTBEAT_MS = 15_000;
 const eventOf = (data: string): string => `data: ${data.replaceAll("\r", "\\r").replaceAll("\n", "\\n")}\n\n`;
 
 export class EventStream {
+  readonly #start = Promise.withResolvers<void>();
   /** Resolves once the response has begun. Rejects with an HttpError if the stream ends before that. */
-  readonly started: Promise<void>;
-  #onStarted!: () => void;
-  #onRefused!: (error: HttpError) => void;
+  readonly started = this.#start.promise;
   /** The events that wait for the remaining confirmations. Undefined once the response has begun. */
   #early: string | undefined = "";
   #unconfirmedCount = 0;
@@ -43,10 +42,6 @@ export class EventStream {
     onClosed: () => void,
   ) {
     this.#cleanups.push(onClosed);
-    this.started = new Promise((resolve, reject) => {
-      this.#onStarted = resolve;
-      this.#onRefused = reject;
-    });
   }
 
   /** The stream ends with an error if it may have missed a message. */
@@ -139,7 +134,7 @@ export class EventStream {
     this.http.startStream();
     this.http.writeStream(this.#early!);
     this.#early = undefined;
-    this.#onStarted();
+    this.#start.resolve();
   }
 
   #emit(data: string): void {
@@ -153,7 +148,7 @@ export class EventStream {
   #end(error: string): void {
     if (this.#isClosed) return;
     this.close();
-    if (this.#early !== undefined) return this.#onRefused(new HttpError(400, toUnicode(error)));
+    if (this.#early !== undefined) return this.#start.reject(new HttpError(400, toUnicode(error)));
     this.http.writeStream(`event: error\n${eventOf(error)}`);
     this.http.endStream();
   }

@@ -48,8 +48,6 @@ function answerFor(name: unknown, hasOptions: unknown): string | undefined {
 /** Returns the functions that remove the hooks. */
 export function hookLookups(): (() => void)[] {
   if (runtimeName !== "Bun") return [hookCallbackLookup(), hookPromiseLookup()];
-  // Before Bun 1.5, both interfaces call `Bun.dns.lookup`.
-  if (Bun.semver.order(Bun.version, "1.5.0") < 0) return [hookBunLookup()];
   return [hookBunLookup(), hookBunRequests(), hookCallbackLookup(), hookPromiseLookup()];
 }
 

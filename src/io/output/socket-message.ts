@@ -42,5 +42,5 @@ export class SocketMessage {
 
 const libc = canUseTrick("sendmsg") && process.platform === "linux" ? bindLibc(PARAMETERS) : undefined;
 
-/** Undefined unless this is a tested Bun on Linux: Node has no FFI, and Deno does not expose a socket's descriptor. */
+/** Undefined unless this is a tested Bun on Linux. */
 export const socketMessage = libc && new SocketMessage(libc);

@@ -19,7 +19,7 @@ const { clearTimeout, setTimeout } = realTimers;
 
 /**
  * Returns true while Bun's `jest.useFakeTimers()` is active. Bun then adds a `clock` property to its global
- * `setTimeout`, which differs from that of `node:timers` since Bun 1.5. A library's fake function has that property too.
+ * `setTimeout`, which differs from that of `node:timers`. A library's fake function has that property too.
  */
 export const areBunTimersFake = (): boolean =>
   runtimeName === "Bun" &&

@@ -21,7 +21,6 @@ export const LUA_ERRMEM = 4;
 
 export const LUA_TNIL = 0;
 export const LUA_TBOOLEAN = 1;
-export const LUA_TLIGHTUSERDATA = 2;
 export const LUA_TNUMBER = 3;
 export const LUA_TSTRING = 4;
 export const LUA_TTABLE = 5;
@@ -129,7 +128,6 @@ export interface LuaApi {
   lua_next(L: Pointer, index: number): number;
   lua_getmetatable(L: Pointer, index: number): number;
   lua_setmetatable(L: Pointer, index: number): number;
-  lua_setfenv(L: Pointer, index: number): number;
   luaL_ref(L: Pointer, index: number): number;
   luaL_unref(L: Pointer, index: number, reference: number): void;
 

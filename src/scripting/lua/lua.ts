@@ -338,16 +338,16 @@ export class Lua {
 
   /**
    * Calls a host function in protected mode, so that a Lua error aborts only that function. Even pushing a
-   * string needs this protection, because memory can run out. Pops `args` arguments, then pushes the results
-   * or the error.
+   * string needs this protection, because memory can run out. Pops `args` arguments, and pushes the error
+   * if there is one.
    * @returns LUA_OK or an error status
    */
-  protectedCall(L: Pointer, run: HostFunction, args = 0, results = 0): number {
+  protectedCall(L: Pointer, run: HostFunction, args = 0): number {
     const { api } = this;
     this.#protectedFunction = run;
     api.lua_rawgeti(L, LUA_REGISTRYINDEX, this.#protectedCallReference);
     if (args > 0) api.lua_insert(L, -1 - args);
-    return api.lua_pcall(L, args, results, 0);
+    return api.lua_pcall(L, args, 0, 0);
   }
 
   /** Adds a host function to the table on top of the stack. */

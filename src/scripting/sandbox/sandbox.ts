@@ -4,7 +4,7 @@
 // The sandbox isolates interpreter failures. A WebAssembly trap, a stack overflow or running out of memory
 // fails the script and marks the sandbox as broken. The code that created the sandbox must then replace it.
 // Only exceptions from the server's own code are rethrown.
-import { byteText } from "../../base/byte-text.ts";
+import { beforeNul, byteText } from "../../base/byte-text.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import { openLibraries } from "../libraries/libraries.ts";
 import { Values } from "../libraries/values.ts";
@@ -22,7 +22,7 @@ import {
 } from "../lua/c-api.ts";
 import { LuaError, LuaOutOfMemory } from "../lua/lua-error.ts";
 import { type HostFunction, Lua } from "../lua/lua.ts";
-import { beforeNul, lineText } from "../values/line-text.ts";
+import { lineText } from "../values/line-text.ts";
 import { baseFunctions, plainPcall } from "./base-functions.ts";
 import { registerCoroutines } from "./coroutines.ts";
 import { describeException, failureOf, OUT_OF_SCRIPT_MEMORY, type ScriptFailure } from "./failures.ts";

@@ -7,12 +7,6 @@ const SPACE = 32;
 
 const isLineBreak = (byte: number | undefined): boolean => byte === 13 || byte === 10;
 
-/** Returns the bytes before the first NUL, as C reads a string. */
-export function beforeNul(bytes: Uint8Array): Uint8Array {
-  const end = bytes.indexOf(0);
-  return end < 0 ? bytes : bytes.subarray(0, end);
-}
-
 export function withoutLeadingBreaks(bytes: Uint8Array): Uint8Array {
   let start = 0;
   while (isLineBreak(bytes[start])) start++;

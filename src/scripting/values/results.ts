@@ -1,7 +1,7 @@
 // Converts a script's return value to a RESP reply. Numbers are truncated to integers, true becomes 1, and
 // false and nil become null. A table becomes an array that ends at its first nil, unless one of these fields
 // selects another reply type: err, ok, double, big_number, verbatim_string, map or set.
-import { byteText } from "../../base/byte-text.ts";
+import { beforeNul, byteText } from "../../base/byte-text.ts";
 import type { Memory } from "../../engine/memory.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
@@ -9,7 +9,7 @@ import { toInt64 } from "../libraries/arguments.ts";
 import { Values } from "../libraries/values.ts";
 import { LUA_TBOOLEAN, LUA_TNUMBER, LUA_TSTRING, LUA_TTABLE, type Pointer } from "../lua/c-api.ts";
 import type { Lua } from "../lua/lua.ts";
-import { beforeNul, lineText, withoutTrailingBreaks } from "./line-text.ts";
+import { lineText, withoutTrailingBreaks } from "./line-text.ts";
 
 /**
  * Free Lua stack slots required before a nested value is converted. The conversion needs four. Redis keeps

@@ -41,7 +41,7 @@ export function groupsByWord(synonyms: Synonyms): ReadonlyMap<string, readonly s
   if (known !== undefined) return known;
   const table = new Map<string, string[]>();
   for (const [id, words] of synonyms)
-    for (const word of words) (table.get(word) ?? table.set(word, []).get(word)!).push(id);
+    for (const word of words) table.getOrInsert(word, []).push(id);
   groupTables.set(synonyms, table);
   return table;
 }

@@ -30,7 +30,7 @@ export class DocumentRules {
   constructor(definition: IndexDefinition) {
     const { filter, languageField, scoreField } = definition;
     const columns = this.#columns;
-    const columnOf = (name: string): number => columns.get(name) ?? columns.set(name, columns.size).size - 1;
+    const columnOf = (name: string): number => columns.getOrInsert(name, columns.size);
     this.#definition = definition;
     this.#filter = filter === undefined ? undefined : compileExpression(filter, columnOf);
     this.sharedIdentifiers = [languageField, scoreField].filter((field) => field !== undefined);

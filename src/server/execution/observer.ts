@@ -1,6 +1,7 @@
 // Feeds requests to the command logs, the latency monitor and MONITOR clients.
 import { DATABASE_COUNT } from "../../../assembly/abi.ts";
 import { byteText } from "../../base/byte-text.ts";
+import { quote } from "../../base/words.ts";
 import { flagBit } from "../../commands/flags.ts";
 import { MAX_TEXT_BYTES } from "../../commands/long-arguments.ts";
 import type { Args } from "../../engine/args.ts";
@@ -164,24 +165,6 @@ export class CommandObserver implements LoggedArgs {
   isRedacted(index: number): boolean {
     return this.parts.context.isRedacted(index);
   }
-}
-
-const ESCAPES: Readonly<Record<string, string>> = {
-  '"': '\\"',
-  "\\": "\\\\",
-  "\n": "\\n",
-  "\r": "\\r",
-  "\t": "\\t",
-  "\x07": "\\a",
-  "\b": "\\b",
-};
-
-/** Quotes a string of one character per byte, and escapes everything but printable ASCII. */
-function quote(text: string): string {
-  const body = text.replace(/[^ !#-[\]-~]/g, (char) => {
-    return ESCAPES[char] ?? `\\x${char.charCodeAt(0).toString(16).padStart(2, "0")}`;
-  });
-  return `"${body}"`;
 }
 
 /** Like `quote`, but omits the rest once the result has about `maxLength` characters. */

@@ -26,11 +26,7 @@ export class Broadcasts {
   }
 
   add(prefix: string, id: number): void {
-    let entry = this.#prefixes.get(prefix);
-    if (entry === undefined) {
-      entry = { clients: new Set(), changed: new Map() };
-      this.#prefixes.set(prefix, entry);
-    }
+    const entry = this.#prefixes.getOrInsertComputed(prefix, () => ({ clients: new Set(), changed: new Map() }));
     entry.clients.add(id);
   }
 

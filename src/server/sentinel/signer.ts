@@ -10,8 +10,6 @@ const PURPOSE = "slotmesh sentinel hello\n";
 export const helloSigner: Signer = {
   nowUs: () => Math.floor(wallMs() * 1000),
   sign: (password, text) =>
-    Array.from(hmac(bytesOf(password), bytesOf(PURPOSE + text)), (byte) =>
-      byte.toString(16).padStart(2, "0"),
-    ).join(""),
+    hmac(bytesOf(password), bytesOf(PURPOSE + text)).toHex(),
   isSame: (a, b) => isSameSecret(bytesOf(a), bytesOf(b)),
 };

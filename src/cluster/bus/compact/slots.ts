@@ -19,11 +19,7 @@ const RANGE_BYTES = 4;
  */
 const packed = new WeakMap<SlotBitmap, Uint8Array>();
 
-export function packSlots(slots: SlotBitmap): Uint8Array {
-  let bytes = packed.get(slots);
-  if (bytes === undefined) packed.set(slots, (bytes = pack(slots)));
-  return bytes;
-}
+export const packSlots = (slots: SlotBitmap): Uint8Array => packed.getOrInsertComputed(slots, pack);
 
 function pack(slots: SlotBitmap): Uint8Array {
   const ranges = slotRanges(slots);

@@ -61,7 +61,7 @@ export async function readRdbFile(
   sink: KeySink,
   onRead: (bytes: number) => void,
 ): Promise<string> {
-  const file = new InputFile(path);
+  using file = new InputFile(path);
   const isCompressed = isGzip(file);
   const keys = new RdbKeys(decoder, sink, path, isCompressed ? undefined : file.sizeBytes);
   const hash = new Sha256();
@@ -72,11 +72,7 @@ export async function readRdbFile(
       yield chunk;
     }
   }
-  try {
     await feedAll(keys, isCompressed ? gunzip(chunks(), path) : chunks(), sink);
-  } finally {
-    file.close();
-  }
   return hash.finish();
 }
 

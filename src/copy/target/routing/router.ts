@@ -20,9 +20,9 @@ export class Router implements LinkOwner, RedirectQueueOwner {
   readonly owners: TargetLink[];
   readonly spareBatches: Batch[] = [];
   avoidsEviction = false;
+  readonly #failure = Promise.withResolvers<never>();
   /** Rejects on the first failure. Stays pending after `close`. */
-  readonly failure: Promise<never>;
-  #rejectFailure!: (error: unknown) => void;
+  readonly failure = this.#failure.promise;
   #stopped: { readonly error: unknown } | undefined;
   readonly #redirectQueues = new Map<number, RedirectQueue>();
   readonly #pinnedQueues = new Set<RedirectQueue>();
@@ -36,9 +36,6 @@ export class Router implements LinkOwner, RedirectQueueOwner {
     private readonly deployment: Deployment,
     readonly timeoutMs: number,
   ) {
-    this.failure = new Promise((_, reject) => {
-      this.#rejectFailure = reject;
-    });
     this.failure.catch(() => {}); // `ready` and `flushed` report the same error
     this.masters = new TargetMasters(deployment, this);
     this.owners = Array.from({ length: SLOT_COUNT }, () => this.masters.links[0]!);
@@ -84,7 +81,7 @@ export class Router implements LinkOwner, RedirectQueueOwner {
   }
 
   fail(error: unknown): void {
-    if (this.#stopped === undefined) this.#rejectFailure(error);
+    if (this.#stopped === undefined) this.#failure.reject(error);
     this.close(error);
   }
 

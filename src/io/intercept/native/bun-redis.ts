@@ -96,8 +96,7 @@ class RedisHooks {
 
   #recordOf(client: RedisClient): ClientRecord {
     const { records, defaultUrl } = this.clients;
-    if (!records.has(client)) records.set(client, { url: isDefault(client) ? defaultUrl : undefined });
-    return records.get(client)!;
+    return records.getOrInsertComputed(client, () => ({ url: isDefault(client) ? defaultUrl : undefined }));
   }
 
   /** Gives the client the delegate that its address needs now. Throws an Error if the call must fail. */
