@@ -136,23 +136,8 @@ export class Memory {
     return ptr;
   }
 
-  /**
-   * Resizes a block to `length` bytes, preserving the first `keep` bytes, and returns the block's new
-   * address. Throws OUT_OF_MEMORY, in which case `ptr` remains valid.
-   */
-  resize(ptr: number, keep: number, length: number): number {
-    const moved = this.wasm.resize(ptr, keep, length) >>> 0;
-    if (moved === 0) throw OUT_OF_MEMORY;
-    return moved;
-  }
-
   free(ptr: number): void {
     this.wasm.free(ptr);
-  }
-
-  /** Returns the usable size of a block in bytes, which is at least the requested size. */
-  sizeOf(ptr: number): number {
-    return this.wasm.sizeOf(ptr) >>> 0;
   }
 
   /** Copies a slice out of linear memory. */

@@ -20,15 +20,15 @@ function main(): void {
     packages[`node_modules/${alias}`] = { name, version };
   }
   using project = mkdtempDisposableSync(join(tmpdir(), "slotmesh-audit-"));
-    writeFileSync(`${project.path}/package.json`, JSON.stringify({ dependencies }));
-    writeFileSync(`${project.path}/package-lock.json`, JSON.stringify({ lockfileVersion: 3, packages }));
-    // `bun run` may pass on the checkout's .npmrc, which turns lock files off.
-    const { status, error } = spawnSync("npm", ["audit", "--package-lock"], {
-      cwd: project.path,
-      stdio: "inherit",
-    });
-    if (error !== undefined) throw error;
-    process.exitCode = status ?? 1;
+  writeFileSync(`${project.path}/package.json`, JSON.stringify({ dependencies }));
+  writeFileSync(`${project.path}/package-lock.json`, JSON.stringify({ lockfileVersion: 3, packages }));
+  // `bun run` may pass on the checkout's .npmrc, which turns lock files off.
+  const { status, error } = spawnSync("npm", ["audit", "--package-lock"], {
+    cwd: project.path,
+    stdio: "inherit",
+  });
+  if (error !== undefined) throw error;
+  process.exitCode = status ?? 1;
 }
 
 await runScript("audit", main);

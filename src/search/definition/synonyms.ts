@@ -40,8 +40,7 @@ export function groupsByWord(synonyms: Synonyms): ReadonlyMap<string, readonly s
   const known = groupTables.get(synonyms);
   if (known !== undefined) return known;
   const table = new Map<string, string[]>();
-  for (const [id, words] of synonyms)
-    for (const word of words) table.getOrInsert(word, []).push(id);
+  for (const [id, words] of synonyms) for (const word of words) table.getOrInsert(word, []).push(id);
   groupTables.set(synonyms, table);
   return table;
 }

@@ -26,7 +26,10 @@ export class Broadcasts {
   }
 
   add(prefix: string, id: number): void {
-    const entry = this.#prefixes.getOrInsertComputed(prefix, () => ({ clients: new Set(), changed: new Map() }));
+    const entry = this.#prefixes.getOrInsertComputed(prefix, () => ({
+      clients: new Set(),
+      changed: new Map(),
+    }));
     entry.clients.add(id);
   }
 

@@ -90,7 +90,6 @@ export function createSearch(lower: LowerLayers): SearchLayer {
     maintenance,
     memory,
     pauses,
-    pinned: keys.pinned,
     role,
     router,
     scope: new IndexScope(catalogs, keys.pinned, commands),

@@ -4,7 +4,6 @@ import { lowerAscii } from "../../base/ascii.ts";
 import { tombstoneOf } from "../../catalog/reconciliation.ts";
 import type { Client } from "../../commands/client.ts";
 import type { Search } from "../../commands/search-indexes.ts";
-import type { PinnedDatabases } from "../../engine/keyspace/pinned-databases.ts";
 import { stageOf } from "../../engine/keyspace/staging.ts";
 import type { Memory } from "../../engine/memory.ts";
 import type { Visibility } from "../../engine/search/model.ts";
@@ -70,7 +69,6 @@ interface SearchParts extends QueryParts {
   readonly maintenance: IndexMaintenance;
   readonly memory: Memory;
   readonly pauses: Pauses;
-  readonly pinned: PinnedDatabases;
   readonly role: NodeRole;
 }
 

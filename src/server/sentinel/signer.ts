@@ -9,7 +9,6 @@ const PURPOSE = "slotmesh sentinel hello\n";
 
 export const helloSigner: Signer = {
   nowUs: () => Math.floor(wallMs() * 1000),
-  sign: (password, text) =>
-    hmac(bytesOf(password), bytesOf(PURPOSE + text)).toHex(),
+  sign: (password, text) => hmac(bytesOf(password), bytesOf(PURPOSE + text)).toHex(),
   isSame: (a, b) => isSameSecret(bytesOf(a), bytesOf(b)),
 };

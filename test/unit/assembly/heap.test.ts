@@ -35,7 +35,7 @@ class Blocks {
   add(length: number, mark: number): boolean {
     const ptr = this.heap.wasm.alloc(length) >>> 0;
     if (ptr === 0) return false;
-    expect(this.heap.sizeOf(ptr)).toBeGreaterThanOrEqual(length);
+    expect(this.heap.wasm.sizeOf(ptr)).toBeGreaterThanOrEqual(length);
     expect(ptr % 4).toBe(0);
     if (length % 64 === 0 && length > 0) expect(ptr % 64).toBe(0);
     this.heap.bytes.fill(mark, ptr, ptr + length);
@@ -106,7 +106,7 @@ test("a value of 1, 2 or 4 KiB with a short key takes at most a sixteenth more t
   const heap = makeHeap(64 * MIB);
   const keyAndHeaderBytes = 64;
   for (const valueBytes of [1024, 2048, 4096])
-    expect(heap.sizeOf(heap.alloc(valueBytes + keyAndHeaderBytes))).toBeLessThanOrEqual(
+    expect(heap.wasm.sizeOf(heap.alloc(valueBytes + keyAndHeaderBytes))).toBeLessThanOrEqual(
       (valueBytes * 17) / 16,
     );
 });
@@ -126,7 +126,7 @@ test("freed pages count as idle until they are returned to the OS", () => {
   // This allocation reuses the pages that were returned to the OS, and none of the idle ones.
   expect(heap.alloc(4 * MIB)).toBe(a);
   expect(heap.idleBytes).toBe(4 * MIB);
-  expect(heap.resize(b, MIB, MIB / 2)).toBe(b);
+  expect(heap.wasm.resize(b, MIB, MIB / 2)).toBe(b);
   expect(heap.idleBytes).toBe(4.5 * MIB);
   releaseIdlePages(heap, 2 ** 30);
   expect(heap.idleBytes).toBe(0);
@@ -210,18 +210,18 @@ test("a large block grows in place if the following pages are free", () => {
   const heap = makeHeap(64 * MIB);
   const a = heap.alloc(MIB);
   heap.bytes.fill(9, a, a + MIB);
-  expect(heap.resize(a, MIB, 20 * MIB)).toBe(a);
+  expect(heap.wasm.resize(a, MIB, 20 * MIB)).toBe(a);
   const b = heap.alloc(MIB);
-  const moved = heap.resize(a, MIB, 24 * MIB);
+  const moved = heap.wasm.resize(a, MIB, 24 * MIB);
   expect(moved).not.toBe(a);
   expect(isAll(heap.bytes.subarray(moved, moved + MIB), 9)).toBe(true);
-  expect(heap.resize(b, 0, 100_000)).toBe(b);
+  expect(heap.wasm.resize(b, 0, 100_000)).toBe(b);
 });
 
 test("a small block is only slightly larger than the requested size", () => {
   const heap = makeHeap(64 * MIB);
   for (let length = 1; length <= 1024; length++) {
-    const waste = heap.sizeOf(heap.wasm.alloc(length) >>> 0) - Math.max(length, 8);
+    const waste = heap.wasm.sizeOf(heap.wasm.alloc(length) >>> 0) - Math.max(length, 8);
     const maxWaste = length <= 64 ? 3 : length > 128 && length <= 512 ? length / 16 : length / 8;
     if (waste > maxWaste) throw new Error(`a block for ${length} bytes wastes ${waste} bytes`);
   }

@@ -72,7 +72,7 @@ export async function readRdbFile(
       yield chunk;
     }
   }
-    await feedAll(keys, isCompressed ? gunzip(chunks(), path) : chunks(), sink);
+  await feedAll(keys, isCompressed ? gunzip(chunks(), path) : chunks(), sink);
   return hash.finish();
 }
 

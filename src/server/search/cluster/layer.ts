@@ -5,7 +5,6 @@ import type { ConnectionsLayer } from "../../connections/layer.ts";
 import type { ExecutionLayer } from "../../execution/layer.ts";
 import { Peers } from "../../peers/peers.ts";
 import type { PubSubLayer } from "../../pubsub/layer.ts";
-import type { ReplicationLayer } from "../../replication/layer.ts";
 import type { WritesLayer } from "../../writes/layer.ts";
 import type { SearchAccess } from "../access.ts";
 import type { Aggregations } from "../aggregations.ts";
@@ -30,7 +29,6 @@ interface LowerLayers {
   readonly writes: WritesLayer;
   readonly pubsub: PubSubLayer;
   readonly execution: ExecutionLayer;
-  readonly replication: ReplicationLayer;
 }
 
 interface LocalSearch {
