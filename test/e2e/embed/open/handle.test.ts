@@ -6,6 +6,7 @@ import { type OpenOptions, openServer, StartError } from "../../../../src/embed/
 import { fileScope } from "../../../support/cleanup.ts";
 import { eventually } from "../../../support/eventually.ts";
 import { freePort } from "../../../support/ports.ts";
+import { repetitions } from "../../../support/repetitions.ts";
 import { filesOpenIn } from "../../../support/system/open-files.ts";
 import { tempDir } from "../../../support/temp.ts";
 
@@ -148,7 +149,7 @@ test.skipIf(process.platform !== "linux")(
   "close() leaves no file open, even during an AOF rewrite",
   async () => {
     const options = await newOptions();
-    for (let round = 0; round < 10; round++) {
+    for (let round = 0; round < repetitions(3, 10); round++) {
       const server = await openServer(options);
       await Promise.all([server.command("SET", "key", round), server.command("BGREWRITEAOF")]);
       await server.close();
