@@ -32,7 +32,8 @@ export function hsetex(): i32 {
     return 0;
   }
   const isPast = Request.isPast();
-  entry = refills && entry == 0 ? recreate(isPast) : writePairs(entry, isPast);
+  if (refills && entry == 0) entry = recreate(isPast);
+  else entry = writePairs(entry, isPast);
   if (entry == 0) return REFUSED_OUT_OF_MEMORY;
   const pairs = (Request.to - Request.from) >> 1;
   report(EVENT_HSET);

@@ -31,7 +31,7 @@ const IGNORABLE_RESULTS = new Set([
   "Text.write",
   "exchange",
   // This function returns its argument.
-  "Journal.end",
+  "UndoLog.end",
   // This function cannot fail, and returns the size that it has written.
   "appendElement",
   // This function cannot fail. Its result matters only to a caller that uses the entry again.
@@ -144,8 +144,10 @@ function staleUses(body: SyntaxNode): string[] {
   const moved = new Map<string, SyntaxNode>();
   visit(body, (node, parent) => {
     if (parent !== undefined) parents.set(node, parent);
-    if (isCall(node) && resolveCallee(node)?.returns === "NewAddress") {
-      const index = resolveCallee(node)!.takes.indexOf("usize");
+    const callee = isCall(node) ? resolveCallee(node) : undefined;
+    // A function that takes no pointer returns a new value.
+    if (callee?.returns === "NewAddress" && callee.takes.includes("usize")) {
+      const index = callee.takes.indexOf("usize");
       const name = textOf((node["args"] as readonly SyntaxNode[])[index]!);
       if (!(isAssignment(parent) && textOf(parent["left"] as SyntaxNode) === name)) moved.set(name, node);
     }

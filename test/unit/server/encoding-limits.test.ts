@@ -89,15 +89,19 @@ test("a corrupt HyperLogLog does not outgrow the longest valid one", () => {
 test.each([
   ["XADD s 1 f v;XADD s 9 f v;XDEL s 9;XSETID s 1;XADD s 5 f v;XADD s 8 f v;XTRIM s MINID 7", ["8-0"]],
   ["XADD s 8 f v;XADD s 9 f v;XDEL s 9;XTRIM s MINID 9;XSETID s 1;XADD s 2 f v;XADD s 3 f v", ["2-0", "3-0"]],
-])("the listpack boundaries do not matter after XSETID has lowered the last ID: %s", (lines, ids) => {
-  for (const entries of ["1", "2", "3"]) {
-    const { master, replica, replay } = pair({}, { "stream-node-max-entries": entries });
-    for (const line of lines.split(";")) master.must(...line.split(" "));
-    replay();
-    for (const peer of [master, replica])
-      expect([...peer.must("XRANGE", "s", "-", "+").match(/\d+-0/g)!]).toEqual(ids);
-  }
-});
+])(
+  "the listpack boundaries do not matter after a replayed XSETID has lowered the last ID: %s",
+  (lines, ids) => {
+    // Only the log of Redis 7.0 or of the previous release sets an ID below a deleted one.
+    for (const entries of ["1", "2", "3", "100"]) {
+      const node = bareNode(scope, { "stream-node-max-entries": entries });
+      const replica = new Peer(node);
+      for (const line of lines.split(";"))
+        node.memory.withExpired(EXPIRED_ALIVE, () => replica.must(...line.split(" ")));
+      expect([...replica.must("XRANGE", "s", "-", "+").match(/\d+-0/g)!]).toEqual(ids);
+    }
+  },
+);
 
 const LIMITS = [
   "hash-max-listpack-entries",
