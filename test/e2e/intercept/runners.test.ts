@@ -132,7 +132,8 @@ const inJsdom = (runner: string): string => `/** @${runner}-environment jsdom */
 
 beforeAll(async () => {
   witness = await startWitness(scope);
-  const packages = ["bullmq", "ioredis", "iovalkey", "redis", "jsdom", "vitest"] as const;
+  // Deno checks the clients' declarations, which need those of Node.
+  const packages = ["@types/node", "bullmq", "ioredis", "iovalkey", "redis", "jsdom", "vitest"] as const;
   const others = ["jest", "jest-environment-jsdom", "mocha", "msw", "nock"] as const;
   const dependencies = dependenciesOf(IS_LONG_RUN ? [...packages, ...others] : packages);
   writeFiles(cwd, {
