@@ -6,8 +6,10 @@ import type { CommandTable } from "../table.ts";
 
 const catalogs = new WeakMap<CommandTable, Catalog>();
 
+/** Modules call this while they load, before `checkRuntime` can refuse a runtime that lacks `getOrInsertComputed`. */
 export function catalogOf(table: CommandTable): Catalog {
-  return catalogs.getOrInsertComputed(table, () => buildCatalog(table));
+  if (!catalogs.has(table)) catalogs.set(table, buildCatalog(table));
+  return catalogs.get(table)!;
 }
 
 function buildCatalog({ rows }: CommandTable): Catalog {

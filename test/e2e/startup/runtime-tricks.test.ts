@@ -119,6 +119,20 @@ describe("an embedded node", () => {
     expect(used()).toEqual([]);
   });
 
+  test("refuses Node 24 before it needs a method that Node 24 lacks", async () => {
+    const preload = join(tempDir(scope), "node-24.mjs");
+    writeFileSync(
+      preload,
+      `Object.defineProperty(process.versions, "node", { value: "24.9.0" });
+      for (const { prototype } of [Map, WeakMap]) {
+        delete prototype.getOrInsert;
+        delete prototype.getOrInsertComputed;
+      }`,
+    );
+    const { output } = await runEmbedded("node", { NODE_OPTIONS: `--import=${preload}` });
+    expect(output).toBe("StartError: Node 24.9.0 is too old: upgrade to Node 26.9 or later\n");
+  });
+
   test("rejects an invalid value", async () => {
     const { output } = await runEmbedded("node", { SLOTMESH_RUNTIME_TRICKS: "no" });
     expect(output).toBe('StartError: SLOTMESH_RUNTIME_TRICKS must be auto or off, not "no"\n');
