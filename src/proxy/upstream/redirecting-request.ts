@@ -31,7 +31,7 @@ export function deliverError(receiver: ReplyReceiver, error: Uint8Array): void {
   const safe = SCRIPT_ACROSS_SLOTS.test(text)
     ? `${text} For keys in several slots, ${PINNED_DATABASE_ADVICE}`
     : withoutSecret(withoutScriptMark(text));
-  deliverReply(receiver, safe === text ? error : bytesOf(`-${safe}\r\n`));
+  deliverReply(receiver, safe === text ? error : bytesOf(`-${safe.trimEnd()}\r\n`));
 }
 
 /** Calls `send` as soon as the target may receive requests. Calls for one target keep their order. */

@@ -98,7 +98,7 @@ test("with keepSetup, blocked, watching and tracking clients see the same as aft
   reader.write("XREADGROUP GROUP group ann BLOCK 0 STREAMS stream >\r\n");
   await eventually(async () => (await info(master.port, "clients"))["blocked_clients"] === "2");
   await cluster.reset(KEEP);
-  expect(await nextReply(reader)).toStartWith("-UNBLOCKED");
+  expect(await nextReply(reader)).toStartWith("-NOGROUP");
   expect(await nextReply(watcher)).toContain("invalidate");
   expect(await watcher.ask("EXEC")).toBeNull();
   await must(master, "RPUSH", "jobs", "first");

@@ -257,7 +257,7 @@ bedScenario(
 
 const UNCOVERED: Record<string, (bed: Testbed) => Promise<unknown>> = {
   "a forced failover": (bed) => bed.must("r0a", "CLUSTER FAILOVER FORCE"),
-  "the journal's expiry": (bed) => moveDatabase(bed, "m0", "m1").then(() => bed.sim.sleep(11_000)),
+  "the replay buffer's expiry": (bed) => moveDatabase(bed, "m0", "m1").then(() => bed.sim.sleep(11_000)),
 };
 for (const [name, transfer] of Object.entries(UNCOVERED))
   bedScenario(`${name} refuses a subscriber and fails a watch`, pinned([1, 0, 0]), async (bed) => {
@@ -265,7 +265,7 @@ for (const [name, transfer] of Object.entries(UNCOVERED))
     await transfer(bed);
     const ticket = await ticketOf(bed, subscriber);
     await bed.until(() => bed.ownerOf(SLOT) !== undefined, 5000);
-    expect(await (await bind(bed, bed.ownerOf(SLOT)!)).call(...RESUME, ticket)).toMatch(/^-ERR .*no journal/);
+    expect(await (await bind(bed, bed.ownerOf(SLOT)!)).call(...RESUME, ticket)).toMatch(/^-ERR .*no replay buffer/);
     expect(await run(await follow(bed, watcher), TRANSACTION)).toEqual(["OK", "QUEUED", null]);
   });
 

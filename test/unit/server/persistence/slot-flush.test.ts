@@ -132,7 +132,7 @@ test("clients that watch, cache or are blocked on a key are notified, and the sl
   expect(watcher!.mustChunk("MULTI\r\nEXEC\r\n")).toBe("+OK\r\n*-1\r\n");
   expect(bystander!.mustChunk("MULTI\r\nEXEC\r\n")).toBe("+OK\r\n*0\r\n");
   expect(repliesOf(cacher!.takeOutput())).toEqual([["invalidate", ["{t}2"]]]);
-  expect(blocked!.takeOutput()).toStartWith("-UNBLOCKED");
+  expect(blocked!.takeOutput()).toStartWith("-NOGROUP");
 });
 
 test.each([
