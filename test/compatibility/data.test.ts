@@ -1,5 +1,5 @@
 // Checks that the data of every release opens whole. data/ has the files, in a folder for each release.
-import { describe } from "bun:test";
+import { afterEach, describe } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { checkAllTypes } from "./checks/all-types.ts";
 import { checkLogs, checkSnapshots } from "./checks/basics.ts";
@@ -25,6 +25,8 @@ const FORMATS = [
 ] as const;
 
 const scope = fileScope();
+// Each test has its own servers, and a hundred idle ones would slow down the other tests.
+afterEach(() => scope.close(), 60_000);
 
 for (const [version, release, checks] of FORMATS)
   describe(`${version} (${release})`, () => {

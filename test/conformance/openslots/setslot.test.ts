@@ -169,8 +169,11 @@ scenario(
 );
 
 scenario("GETKEYSINSLOT returns the requested number of keys in a stable order", async (runner, cluster) => {
-  await runner.play(`a- mset ${Array.from({ length: 100 }, (_, i) => `{b}${i} x`).join(" ")}`);
+  const keys = Array.from({ length: 100 }, (_, i) => `{b}${i}`);
+  await runner.play(`a- mset ${keys.map((key) => `${key} x`).join(" ")}`);
   const link = cluster.link("a");
+  // Redis's order changes until the slot's table is rehashed. Each lookup moves one of at most 64 buckets.
+  await link.ask("EXISTS", ...keys, ...keys);
   const name = async (count: number): Promise<string[]> =>
     (await link.ask("CLUSTER", "GETKEYSINSLOT", 3300, count)) as string[];
   const all = await name(1000);
