@@ -402,11 +402,14 @@ describe("invalidations on expiry, flush and disconnect", () => {
         await group.send("other", ["DEBUG", "SET-ACTIVE-EXPIRE", "0"]);
         await group.send("me", tracking("ON", ...options));
         const keys = ["e1", "e2", "e3", "e4"];
-        await group.send("me", ...keys.map((key) => ["SET", key, "v", "PX", "100"]), ["MGET", ...keys]);
+        // The clock is constant in a transaction, so a stall cannot expire a key before it is read.
+        const setAndRead = (names: Words, read: Words): Promise<void> =>
+          group.send("me", ["MULTI"], ...names.map((key) => ["SET", key, "v", "PX", "100"]), read, ["EXEC"]);
+        await setAndRead(keys, ["MGET", ...keys]);
         await group.untilElapsed(100);
         await group.send("me", ["GET", "e1"], ["GET", "e1"], ["DEL", "e2"], ["SET", "e3", "v"]);
         await group.send("other", ["GET", "e4"]);
-        await group.send("me", ["SET", "active", "v", "PX", "100"], ["GET", "active"]);
+        await setAndRead(["active"], ["GET", "active"]);
         await group.send("other", ["DEBUG", "SET-ACTIVE-EXPIRE", "1"]);
         await group.untilKeyCount(1);
       }));
