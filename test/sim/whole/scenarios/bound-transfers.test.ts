@@ -265,7 +265,9 @@ for (const [name, transfer] of Object.entries(UNCOVERED))
     await transfer(bed);
     const ticket = await ticketOf(bed, subscriber);
     await bed.until(() => bed.ownerOf(SLOT) !== undefined, 5000);
-    expect(await (await bind(bed, bed.ownerOf(SLOT)!)).call(...RESUME, ticket)).toMatch(/^-ERR .*no replay buffer/);
+    expect(await (await bind(bed, bed.ownerOf(SLOT)!)).call(...RESUME, ticket)).toMatch(
+      /^-ERR .*no replay buffer/,
+    );
     expect(await run(await follow(bed, watcher), TRANSACTION)).toEqual(["OK", "QUEUED", null]);
   });
 

@@ -107,7 +107,9 @@ function transcriptOf(seed: number, setUp: string, requestOf: (random: Random) =
     return [request.map((arg) => String(arg).slice(0, 20)).join(" "), reply, isBlocked, peer.takeOutput()];
   });
   const counters = peer.ask("INFO").match(/^(keyspace_|expired_keys|rdb_changes).*/gm);
-  const calls = peer.ask("INFO", "commandstats").match(/^cmdstat_\w+:calls=\d+|rejected_calls=\d+,failed_calls=\d+/gm);
+  const calls = peer
+    .ask("INFO", "commandstats")
+    .match(/^cmdstat_\w+:calls=\d+|rejected_calls=\d+,failed_calls=\d+/gm);
   return [replies, logged(), counters, calls];
 }
 
