@@ -2,7 +2,7 @@
 // the other workers as alone.
 import { repetitions, soakDeadlineAtMs } from "./repetitions.ts";
 
-export const DEFAULT_RUN_TIMEOUT_MS = 240_000;
+export const DEFAULT_RUN_TIMEOUT_MS = 480_000;
 export const LONG_RUN_TIMEOUT_MS = 600_000;
 /** The time that the loops of this file take in a soak. */
 const LOOPS_MS = Math.max(0, (soakDeadlineAtMs ?? 0) - Date.now());

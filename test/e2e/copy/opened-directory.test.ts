@@ -98,7 +98,7 @@ test("the plan names the directives that differ, and no secret", async () => {
     `The application runs with notify-keyspace-events "xE", but ${target.address} has "".`,
   ]);
   await target.onMasters("CONFIG", "SET", "notify-keyspace-events", "xE");
-  expect(await plan()).toHaveLength(1);
+  expect(await plan()).toEqual([]);
 });
 
 test("import --follow of a directory outlasts the application", async () => {

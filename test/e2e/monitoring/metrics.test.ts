@@ -29,7 +29,7 @@ test("INFO and CLUSTER INFO fields are exported as metrics", async () => {
   expect(metric('errors_total{err="ERR"}')).toBe(1);
   expect(metric("cluster_slots_assigned")).toBe(16384);
   expect(text).toContain("# TYPE redis_commands_processed_total counter\n");
-  expect(text).toMatch(/^redis_instance_info\{role="master",redis_version="7\.0\.15",/m);
+  expect(text).toMatch(/^redis_instance_info\{role="master",redis_version="8\.8\.0",/m);
   expect(text).toContain('redis_latency_percentiles_usec{cmd="set",quantile="99.9"}');
   await client.ok("CONFIG", "SET", "latency-tracking-info-percentiles", "");
   expect(await (await fetch(`http://127.0.0.1:${port}/metrics`)).text()).not.toMatch(

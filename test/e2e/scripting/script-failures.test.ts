@@ -119,7 +119,7 @@ describe.each(variants(["bun", "node"] as const, 0))("under %s", (runtime) => {
     ["return {unpack({1,2,3},-2147483648,2147483647)}", /too many results to unpack/],
     ["return {unpack({1,2,3},-2147483647)}", /too many results to unpack/],
     ["error(_G)", /^-ERR unknown error/],
-    ["error(setmetatable({}, {__index = function() error('again') end}))", /without err/],
+    ["error(setmetatable({}, {__index = function() error('again') end}))", /^-ERR unknown error/],
     ["error(setmetatable({}, {__index = {err = 'MINE inherited'}}))", /^-MINE inherited/],
     ["redis.log(0/0, 'text')", /Invalid log level/],
     ["local t = {} t[1] = t t[2] = t return t", /^-ERR the script's reply has more elements/],

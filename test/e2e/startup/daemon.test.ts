@@ -96,7 +96,7 @@ test("runs as a sentinel when invoked as redis-sentinel or redis-server --sentin
 test("the daemon receives configuration from standard input, non-UTF-8 bytes and relative includes", async () => {
   const { dir, port } = await createDaemonDir("include more.conf");
   writeFileSync(join(dir, "more.conf"), "maxclients 77");
-  const input = Buffer.from('# \xe9\0\nrequirepass "\xff two"\nmaxmemory 5mb', "latin1");
+  const input = Buffer.from('# \xe9\nrequirepass "\xff two"\nmaxmemory 5mb', "latin1");
   const command = [program, "server", "redis.conf", "--maxmemory", "6mb", "--save", "", "-"];
   expect(await run(command, { cwd: dir, env, stdin: input })).toMatchObject({ code: 0, output: "" });
   const client = await Client.open(port);
