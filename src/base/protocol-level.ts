@@ -1,4 +1,4 @@
-// The protocol level: one integer that tells a peer which messages this node understands. A node announces it in its
+// The protocol level: one integer that states which messages a node understands. A node announces it in its
 // heartbeats, in the replication handshake, in its reply to the proxy's HELLO, and in INFO.
 //
 // A release that changes what nodes send to each other raises PROTOCOL_LEVEL, and uses the change only with peers of

@@ -186,7 +186,8 @@ test.each([
   ["shard-1.rdb", undefined, "s3://bucket/prefix/shard-1.rdb is missing. The backup is damaged"],
   ["shard-1.rdb", RDB.subarray(1), "s3://bucket/prefix/shard-1.rdb is truncated"],
   ["shard-1.rdb", Uint8Array.from(rdbOf(100, ["b"])), "does not match its checksum in the manifest"],
-  ["manifest.json", RDB, "s3://bucket/prefix/manifest.json is not valid JSON"],
+  ["manifest.json", RDB, "s3://bucket/prefix/manifest.json: line 1 contains a NUL byte"],
+  ["manifest.json", RDB.subarray(0, 5), "s3://bucket/prefix/manifest.json is not valid JSON"],
   ["manifest.json", undefined, "has neither manifest.json nor lease.json"],
 ])("damage to %s is reported (%#)", async (key, bytes, message) => {
   const store = await backUp();

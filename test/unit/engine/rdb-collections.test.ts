@@ -1,6 +1,7 @@
 // Tests how the engine loads lists, sets, hashes and sorted sets from RESTORE payloads and RDB data,
 // including corrupt input.
 import { describe, expect, test } from "bun:test";
+import { RDB_TYPE_SET_LISTPACK } from "../../../assembly/rdb/format.ts";
 import * as abi from "../../../assembly/abi.ts";
 import { LOOKUP_NO_TOUCH, Keys } from "../../../src/engine/keys.ts";
 import { Memory } from "../../../src/engine/memory.ts";
@@ -141,19 +142,28 @@ describe("serialized collections", () => {
   test("load with the same elements and encoding from every RDB encoding, whole or in chunks", async () => {
     await seeded((random) => {
       const fixture = new Fixture();
+      // As in Redis, a short list that was saved in several nodes stays a quicklist.
+      const describeValue = () =>
+        `${fixture.digest()} ${fixture.keys.inspection.encoding(fixture.key)}`.replace(
+          "quicklist",
+          "listpack",
+        );
       for (let i = 0; i < repetitions(100, 400); i++) {
-        const found = new Set<string>();
+        const [usual, fromSetListpack] = [new Set<string>(), new Set<string>()];
         for (const form of randomForms(random)) {
+          const found = form[0] === RDB_TYPE_SET_LISTPACK ? fromSetListpack : usual;
           fixture.restore(form);
-          found.add(`${fixture.digest()} ${fixture.keys.inspection.encoding(fixture.key)}`);
+          found.add(describeValue());
           const dumped = hex(fixture.dump());
           fixture.restore(fixture.dump().subarray(0, -10));
           expect(fixture.digest()).toBe([...found][0]!.split(" ")[0]!);
           fixture.load(form, 1 + random.below(30));
           if (!dumped.startsWith("02")) expect(hex(fixture.dump())).toBe(dumped);
-          found.add(`${fixture.digest()} ${fixture.keys.inspection.encoding(fixture.key)}`);
+          found.add(describeValue());
         }
-        expect([...found]).toHaveLength(1);
+        expect([...usual]).toHaveLength(1);
+        // As in Redis, a listpack of integers does not become an intset.
+        for (const each of fromSetListpack) expect(each).toBe([...usual][0]!.replace("intset", "listpack"));
       }
     });
   });

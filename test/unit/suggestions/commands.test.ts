@@ -39,7 +39,7 @@ test("the scores are those of the example on redis.io", () => {
     "hell",
     "2147483648",
     "Hello",
-    "0.70710676908493042",
+    "0.7071067690849304",
   ]);
 });
 

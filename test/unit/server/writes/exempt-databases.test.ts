@@ -113,11 +113,11 @@ test.each(["16", "-1", "1,2", "1 x", "1.5", "1e1", "99999999999999999999"])("%p 
   );
 });
 
-test("CONFIG REWRITE saves the list, and leaves no line for an empty list", () => {
+test("CONFIG REWRITE saves the list, also if it has become empty", () => {
   const config = new Config();
   config.set([[NAME, "2 1"]]);
   const saved = rewriteConfiguration("", config);
   expect(saved).toContain(`\n${NAME} 1 2\n`);
   config.set([[NAME, ""]]);
-  expect(rewriteConfiguration(saved, config)).not.toContain(NAME);
+  expect(rewriteConfiguration(saved, config)).toContain(`\n${NAME} ""\n`);
 });
