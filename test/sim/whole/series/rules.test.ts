@@ -81,7 +81,7 @@ scenario("a script that declares only the source loses no bucket in a key-by-key
     await from.must("CLUSTER", "SETSLOT", slot, "MIGRATING", to.id);
     await from.must("MIGRATE", to.host, PORT, keys[first]!, 0, 1000);
     const reply = await router.call(slot, "EVAL", "return redis.call('TS.ADD', KEYS[1], 90, 9)", 1, keys[0]);
-    expect(reply).toMatch(/^-(TRYAGAIN|ERR Script attempted to access)/);
+    expect(reply).toMatch(/^-(TRYAGAIN|ERR Unable to execute command .* undeclared keys)/);
     await from.must("MIGRATE", to.host, PORT, keys[1 - first]!, 0, 1000);
     for (const server of [to, from]) await server.must("CLUSTER", "SETSLOT", slot, "NODE", to.id);
     await to.must(...additionOf(keys[0], 2));
