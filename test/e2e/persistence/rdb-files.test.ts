@@ -7,14 +7,14 @@ import { fileScope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
 import { eventually } from "../../support/eventually.ts";
 import { repetitions, variants } from "../../support/repetitions.ts";
-import { type Flags, type Server, startSlotmesh, startRedis7 } from "../../support/servers.ts";
+import { type Flags, type Server, startSlotmesh, startRedis } from "../../support/servers.ts";
 
 const scope = fileScope();
 const KINDS = {
   ours: (flags: Flags, dir?: string): Promise<Server> =>
     startSlotmesh(scope, { "cluster-enabled": "no", ...flags }, dir === undefined ? {} : { dir }),
   redis: (flags: Flags, dir?: string): Promise<Server> =>
-    startRedis7(scope, flags, dir === undefined ? {} : { dir }),
+    startRedis(scope, flags, dir === undefined ? {} : { dir }),
 } as const;
 type Kind = keyof typeof KINDS;
 

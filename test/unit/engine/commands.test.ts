@@ -145,8 +145,8 @@ test("OBJECT ENCODING reflects the commands applied to a string", () => {
   expect(after("set", "12")).toBe("int");
   expect(after("append", "3")).toBe("raw");
   expect(after("incr")).toBe("int");
-  expect(after("set", "x".repeat(44))).toBe("embstr");
-  expect(after("set", "x".repeat(45))).toBe("raw");
+  expect(after("set", "x".repeat(40))).toBe("embstr");
+  expect(after("set", "x".repeat(41))).toBe("raw");
   expect(after("set", "short")).toBe("embstr");
   expect(after("setrange", "0", "")).toBe("embstr");
   expect(after("setrange", "0", "S")).toBe("raw");

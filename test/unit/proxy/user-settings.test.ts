@@ -18,7 +18,7 @@ test.each([
   ["acl_file: users.acl", "off"],
   ["redis_auth: x\n  users: { default: on nopass }", "on nopass"],
 ])("with %j, the default user is %s", (lines, flags) => {
-  expect(read(lines).users.get("default")!.flags.join(" ")).toBe(flags);
+  expect(read(lines).users.get("default")!.flags.join(" ")).toBe(`${flags} sanitize-payload`);
 });
 
 test.each([
