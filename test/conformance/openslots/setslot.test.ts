@@ -3,6 +3,7 @@
 // of the checks, the accepted changes, and the output of CLUSTER NODES, SLOTS, SHARDS and INFO afterwards,
 // including epochs. A slot is "open" while it is MIGRATING or IMPORTING. The syntax of the test scripts is
 // defined in ../harness/script-runner.ts.
+import { expect } from "bun:test";
 import { fileScope } from "../../support/cleanup.ts";
 import { useMigrationScenarios } from "../harness/open-slots.ts";
 
@@ -173,7 +174,7 @@ scenario("GETKEYSINSLOT returns the requested number of keys in a stable order",
   await runner.play(`a- mset ${keys.map((key) => `${key} x`).join(" ")}`);
   const link = cluster.link("a");
   // Redis's order changes until the slot's table is rehashed. Each lookup moves one of at most 64 buckets.
-  await link.ask("EXISTS", ...keys, ...keys);
+  expect(await link.ask("EXISTS", ...keys, ...keys)).toBe(200);
   const name = async (count: number): Promise<string[]> =>
     (await link.ask("CLUSTER", "GETKEYSINSLOT", 3300, count)) as string[];
   const all = await name(1000);
