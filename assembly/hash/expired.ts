@@ -116,7 +116,7 @@ export abstract class LazyExpiry {
     return finish(entry, EVENT_HEXPIRED);
   }
 
-  /** Like `beforeWriteOfMany`, for a write that sets the fields anew. It reports no `del` if they were the last ones. */
+  /** Like `beforeWriteOfMany`, for a write that sets the fields again. It reports no `del` if they were the last ones. */
   static beforeRefill(entry: usize, from: u32, to: u32): NewAddress {
     if (entry == 0 || !TimedHash.hasExpiredField(entry)) return entry;
     expireArguments(entry, from, to, 2);

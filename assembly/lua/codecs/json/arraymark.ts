@@ -15,14 +15,14 @@ export function markAsArray(L: usize): void {
 
 /** Follows `__index` tables, but calls no `__index` function, because the encoder is not reentrant. */
 export function isMarkedAsArray(table: Table): bool {
-  let holder = changetype<Table>(table.metatable);
+  let ancestor = changetype<Table>(table.metatable);
   for (let i: u32 = 0; i < MAX_INDEX_CHAIN; i++) {
-    const mark = fieldOf(holder, "__is_cjson_array");
+    const mark = fieldOf(ancestor, "__is_cjson_array");
     if (mark != null) return mark.type != Type.Boolean || mark.content != 0;
-    if (holder.metatable == 0) break;
-    const inherited = fieldOf(changetype<Table>(holder.metatable), "__index");
+    if (ancestor.metatable == 0) break;
+    const inherited = fieldOf(changetype<Table>(ancestor.metatable), "__index");
     if (inherited == null || inherited.type != Type.Table) break;
-    holder = inherited.table;
+    ancestor = inherited.table;
   }
   return false;
 }
