@@ -1,5 +1,6 @@
 // The requests that a client has queued since MULTI, and their combined requirements.
 import type { RequestArena } from "../../engine/request-memory.ts";
+import type { ReplyError } from "../../resp/errors.ts";
 import { RequestQueue } from "./request-queue.ts";
 
 export class Transaction {
@@ -17,6 +18,8 @@ export class Transaction {
   /** A request was rejected, so EXEC will fail. */
   isAborted = false;
   isExecuting = false;
+  /** Set during EXEC on a replica, if a script has turned out to write. */
+  redirect: ReplyError | undefined;
   /** Size of the transaction in the input stream, including MULTI. */
   streamBytes = 0;
 
@@ -29,7 +32,7 @@ export class Transaction {
     this.queue.release();
     this.needs = this.flags = this.streamBytes = 0;
     this.slot = -1;
-    this.queuedDatabase = undefined;
+    this.queuedDatabase = this.redirect = undefined;
     this.isCrossSlot = this.selectsDatabase = this.isAborted = this.isExecuting = false;
   }
 

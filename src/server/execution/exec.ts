@@ -103,7 +103,10 @@ export class Exec {
         changes,
       );
     changes.endUnit();
-    if (client.writtenBytes !== writtenBytes) pushes.onReplyPartlySent(); // no push can precede it now
+    if (client.writtenBytes !== writtenBytes)
+      pushes.onReplyPartlySent(); // no push can precede it now
+    // Clients do not follow a redirect inside the array. The transaction has only read, so the master can repeat it.
+    else if (transaction.redirect !== undefined) throw transaction.redirect;
   }
 
   #runQueued(

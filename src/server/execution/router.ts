@@ -1,6 +1,6 @@
 // Computes a request's slot and stores it in the engine's state block. In cluster mode, also decides whether
 // this node serves the request: one array lookup in the common case, the SlotAuthority otherwise.
-import { STATE_ARGC, STATE_SLOT } from "../../../assembly/abi.ts";
+import { NO_SLOT, STATE_ARGC, STATE_SLOT } from "../../../assembly/abi.ts";
 import { flagBit } from "../../commands/flags.ts";
 import { findKeys } from "../../commands/getkeys.ts";
 import { KeyPositions } from "../../commands/key-finders.ts";
@@ -23,6 +23,12 @@ const RECOVERING = new ReplyError("CLUSTERDOWN The master is recovering from a r
 
 /** An error, or POSTPONE if the request must be routed again after its slot's ownership transfer. */
 export type RouteRejection = ReplyError | typeof POSTPONE;
+
+const PUBLISHES = flagBit.pubsub | flagBit.may_replicate;
+
+/** True if a command with these flags writes or publishes, so that a redirected request would repeat its effect. */
+export const hasEffect = (flags: number): boolean =>
+  (flags & flagBit.write) !== 0 || (flags & PUBLISHES) === PUBLISHES;
 
 /** The cluster's routing decisions. */
 export interface SlotAuthority {
@@ -179,6 +185,14 @@ export class Router {
     );
   }
 
+  /** Replica: returns the error for a script that has turned out to write. A script without a slot has no redirect. */
+  redirectToMaster(id: number, slot: number, client: ClientConnection): ReplyError | undefined {
+    if (slot === NO_SLOT || client.isMaster) return undefined;
+    const request = { ...this.#request(slot, false, id), flags: flagBit.write };
+    const rejection = this.authority?.refusal(request, client);
+    return rejection instanceof ReplyError ? rejection : undefined;
+  }
+
   /** True if this node serves a database's keys in a hash slot for every client. */
   serves(database: number, hashSlot: number): boolean {
     const { authority, pinned } = this;
@@ -240,10 +254,21 @@ export class Router {
     let needsOnlyOwner = isPinned && client.boundDatabase !== 0 && client.watchedCount === 0;
     if (needsOnlyOwner)
       this.eachRequest(id, transaction, (queued) => (needsOnlyOwner &&= this.#usesDatabase[queued] === 0));
-    return authority.refusal(
-      { slot, isCrossSlot, isPinned, needsOnlyOwner, id, flags: transaction.flags, eachKey },
-      client,
-    );
+    const flags = transaction.flags | (this.#mayWriteAfterEffect(id, transaction) ? flagBit.write : 0);
+    return authority.refusal({ slot, isCrossSlot, isPinned, needsOnlyOwner, id, flags, eachKey }, client);
+  }
+
+  /** True if the transaction publishes and has a script without flags. A replica could not redirect it later. */
+  #mayWriteAfterEffect(id: number, transaction: Transaction): boolean {
+    let [publishes, mayWrite] = [false, false];
+    if ((transaction.flags & flagBit.pubsub) === 0) return false;
+    this.eachRequest(id, transaction, (queued) => {
+      const flags = this.declared.of(queued);
+      publishes ||= hasEffect(flags);
+      mayWrite ||=
+        this.table.rows[queued]!.command.runs !== undefined && (flags & flagBit.may_replicate) !== 0;
+    });
+    return publishes && mayWrite;
   }
 
   /**

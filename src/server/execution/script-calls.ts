@@ -18,13 +18,13 @@ import { flagBit } from "../../commands/flags.ts";
 import { UNKNOWN } from "../../commands/table.ts";
 import { SavedRequest } from "../../engine/request-memory.ts";
 import { Decoder } from "../../resp/decoder.ts";
-import { STALE_FOR_SCRIPT } from "../../resp/errors.ts";
+import { type ReplyError, STALE_FOR_SCRIPT } from "../../resp/errors.ts";
 import type { ScriptFlag } from "../../scripting/shebang.ts";
 import type { ClientConnection } from "../connections/client.ts";
 import { NEEDS_MEMORY, NEEDS_WRITES_UNPAUSED, POSTPONE, PRE_RUN_GATES } from "../base/gates.ts";
 import type { CallTimer } from "./call-timer.ts";
 import type { CommandRunner } from "./command-runner.ts";
-import type { RouteRejection, Router } from "./router.ts";
+import { hasEffect, type RouteRejection, type Router } from "./router.ts";
 import { type DirectCallParts, DirectCalls } from "./scripting/direct-calls.ts";
 import { PartialCalls } from "./scripting/partial-calls.ts";
 import { type PermissionParts, permissionsOf, type ScriptPermissions } from "./scripting/permissions.ts";
@@ -78,10 +78,14 @@ export class ScriptCalls {
   hasWritten = false;
   /** Set if the script must fail with this error, even if it catches the error of its call. */
   abortError: string | undefined;
+  /** Set if the whole request must be answered with this error, so that the client sends it to the master. */
+  redirect: ReplyError | undefined;
   readonly #partialCalls: PartialCalls;
   readonly #direct: DirectCalls;
   #client: ClientConnection | undefined;
   #permissions!: ScriptPermissions;
+  /** The script began on a replica and may write, so it has no effect before its redirect. */
+  #mayRedirect = false;
   /** Memory usage exceeded `maxmemory` when the script began. */
   #lacksMemory = false;
   /** The value of `#writtenBytes` at which the script reaches `lua-write-limit`. */
@@ -137,7 +141,8 @@ export class ScriptCalls {
     this.#lacksMemory = !client.isMaster && this.parts.admission.lacksMemory(client);
     this.#slot = this.parts.keys.pinned.slotOf(client.database) ?? u32[SLOT]!;
     this.hasWritten = false;
-    this.abortError = undefined;
+    this.abortError = this.redirect = undefined;
+    this.#mayRedirect = this.parts.conditions.isReadOnlyReplica && !this.#permissions.isReadOnly;
     this.#earlierRouter = undefined;
     this.#wasAsking = client.asking;
     client.scriptTimeUs = undefined;
@@ -306,7 +311,9 @@ export class ScriptCalls {
       return READ_ONLY_TOKEN;
     const denial = client.user.isRestricted ? this.parts.acl.refusal(client, id) : undefined;
     if (denial !== undefined) return denial.message;
-    this.abortError ??= this.#partialCalls.refusal(client, id, this.#slot);
+    if (this.#mayRedirect && !this.hasWritten && hasEffect(flags))
+      this.redirect ??= this.parts.router.redirectToMaster(id, this.#slot, client);
+    this.abortError ??= this.redirect?.message ?? this.#partialCalls.refusal(client, id, this.#slot);
     if (this.abortError !== undefined) return this.abortError;
     const isChecked = closedGates !== 0 && !client.isMaster && !this.hasWritten;
     if (isChecked && this.parts.admission.wouldReadStale(closedGates)) return STALE_FOR_SCRIPT.message;

@@ -234,8 +234,9 @@ export class NodeScripting implements Scripting, ScriptHost {
     const stop = engine.run(code, KEYS_AT, keyCount);
     this.#endSlice(stop);
     if (stop === SUSPENDED) return this.#suspend(client, engine, code.name);
-    const failure = stop ?? this.#reply(engine);
+    const failure = this.#reply(engine, stop);
     if (failure === undefined) return;
+    if (client.transaction !== undefined) client.transaction.redirect ??= calls.redirect;
     replies.truncate(client.writtenBytes === writtenBytes ? replyAt : 0);
     const text = formatFailure(code.name, failure);
     if (!failure.isCounted) throw new ReplyError(text);
@@ -245,10 +246,14 @@ export class NodeScripting implements Scripting, ScriptHost {
   }
 
   /** Writes the script's result. After a failure, the caller must discard what was written. */
-  #reply(engine: Engine<never>): ScriptFailure | undefined {
-    const { abortError: text } = this.calls;
+  #reply(engine: Engine<never>, failure: ScriptFailure | undefined): ScriptFailure | undefined {
+    const { abortError: text, redirect } = this.calls;
+    // Clients parse a redirect, so it has no location.
+    if (redirect !== undefined) return { text: redirect.message, location: undefined, isCounted: true };
     return (
-      engine.reply() ?? (text === undefined ? undefined : { text, location: undefined, isCounted: true })
+      failure ??
+      engine.reply() ??
+      (text === undefined ? undefined : { text, location: undefined, isCounted: true })
     );
   }
 
@@ -308,7 +313,7 @@ export class NodeScripting implements Scripting, ScriptHost {
     if (longScripts.wasDemotedAfterWrite) blockedClients.unblockForRoleChange(client);
     else
       blockedClients.unblockWithReply(client, () => {
-        const failure = stop ?? this.#reply(engine);
+        const failure = this.#reply(engine, stop);
         if (failure !== undefined) throw new ReplyError(formatFailure(name, failure));
       });
     return true;

@@ -30,6 +30,9 @@ bedScenario("the owner serves any keys, and other nodes redirect", pinned([1, 0,
   }
   await owner.must("WAIT", 1, 0);
   expect(await run(await select(bed, "r0a"), "READONLY, MGET a c, DEL a")).toEqual(["OK", ["3", "3"], MOVED]);
+  const replica = await select(bed, "r0a");
+  await replica.must("READONLY");
+  expect(await replica.call("EVAL", "return redis.call('del', 'a')", 0)).toEqual(MOVED);
 });
 
 bedScenario("a request reaches another database only on the same shard", pinned([0, 0, 0]), async (bed) => {

@@ -44,3 +44,58 @@ bedScenario("CLUSTER INFO reports the state, slots, epochs and message counts", 
     }
   }
 });
+
+const WRITE = "redis.call('get', KEYS[1]) return redis.call('incr', KEYS[1])";
+const READ = "return redis.call('get', KEYS[1])";
+const LIBRARY = `#!lua name=counter
+redis.register_function('write', function(KEYS) ${WRITE} end)
+redis.register_function{function_name='read', callback=function(KEYS) ${READ} end, flags={'no-writes'}}`;
+
+bedScenario("a replica redirects a script that writes, and runs one that reads", LAYOUT, async (bed) => {
+  const moved = `-MOVED 12539 ${bed.server("m2").host}:${PORT}`;
+  const [master, client] = [bed.server("m2").connect(), bed.server("r2a").connect()];
+  await master.must("FUNCTION", "LOAD", LIBRARY);
+  await master.must("SET", "key", 1);
+  await master.must("WAIT", 1, 0);
+  await client.must("READONLY");
+  const load = async (script: string): Promise<string> => String(await client.must("SCRIPT", "LOAD", script));
+  const run = async (request: readonly string[]): Promise<unknown> => client.call(...request, 1, "key");
+  const transact = async (request: readonly string[], first = ["GET", "key"]): Promise<unknown[]> =>
+    (await client.pipeline([["MULTI"], first, [...request, 1, "key"], ["EXEC"]])).slice(2);
+
+  const catches = "pcall(redis.call, 'incr', KEYS[1]) redis.pcall('incr', KEYS[1]) return 1";
+  const publishes = `redis.call('publish', 'channel', 1) ${WRITE}`;
+  for (const script of [WRITE, catches, publishes])
+    for (const request of [
+      ["EVAL", script],
+      ["EVALSHA", await load(script)],
+    ]) {
+      expect(await run(request)).toBe(moved);
+      expect(await transact(request)).toEqual(["QUEUED", moved]);
+      expect(await transact(request, ["PUBLISH", "channel", "1"])).toEqual(["QUEUED", moved]);
+    }
+  expect((await bed.server("r2a").info("commandstats"))["cmdstat_publish"]).toStartWith("calls=0,");
+
+  const declared = `#!lua\n${WRITE}`;
+  for (const request of [
+    ["EVAL", declared],
+    ["EVALSHA", await load(declared)],
+    ["FCALL", "write"],
+  ]) {
+    expect(await run(request)).toBe(moved);
+    expect(await transact(request)).toEqual([moved, expect.stringMatching(/^-EXECABORT/)]);
+  }
+
+  const reads = [
+    ["EVAL", READ],
+    ["EVALSHA", await load(READ)],
+    ["EVAL", `#!lua flags=no-writes\n${READ}`],
+    ["FCALL", "read"],
+  ];
+  for (const request of reads) {
+    expect(await run(request)).toBe("1");
+    expect(await transact(request)).toEqual(["QUEUED", ["1", "1"]]);
+  }
+  expect(await run(["EVAL_RO", WRITE])).toStartWith("-ERR Write commands are not allowed");
+  expect(await client.call("EVAL", "return redis.call('flushall')", 0)).toStartWith("-READONLY");
+});
