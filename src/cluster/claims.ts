@@ -26,6 +26,8 @@ import {
   replicateFromGrandmaster,
   replicateUnnoticedSuccessor,
 } from "./failover/successor.ts";
+import { challenge } from "./failover/in-sync/list-changes.ts";
+import { isUnelectedClaim, releaseForeignShard } from "./failover/in-sync/records.ts";
 import { postponeDemotion, resumeDemotions } from "./gossip/demotions.ts";
 import { broadcastPong } from "./gossip/heartbeats.ts";
 import { RESTART_DELAY_MS } from "./health.ts";
@@ -37,7 +39,7 @@ import { becomeReplicaOf, replicateFromMaster } from "./roles.ts";
 import { adoptSlots, UNFILLED } from "./slot-table.ts";
 import { keepsKeys } from "./solo.ts";
 import { checkClaims, markDeparted, openImport } from "./stale-keys.ts";
-import type { ClusterState } from "./state.ts";
+import { type ClusterState, isFailingOver } from "./state.ts";
 import type { Link } from "./state/link.ts";
 import type { StepContext } from "./step-context.ts";
 
@@ -58,6 +60,7 @@ export function applyClaims(step: StepContext, sender: ClusterNode, header: Head
   dropFlags(sender, FLAG_NOFAILOVER);
   addFlags(sender, header.flags & FLAG_NOFAILOVER);
   if (state.isLoading || postponeDemotion(step, sender, header)) return;
+  if (header.master === null && isUnelectedClaim(state, sender, header)) return challenge(step, true);
   // Update the sender's configEpoch here, together with its slots, and not in `applyHeader`. Otherwise the
   // sender could appear to own slots that it has given away, under its new epoch, and the new owner's claim
   // would lose. A replica's header carries its master's configEpoch, so the value is recorded only if the
@@ -77,6 +80,7 @@ export function applyClaims(step: StepContext, sender: ClusterNode, header: Head
   }
   replicateSuccessor(step);
   if (!isMaster(sender)) return;
+  if (sender.slotCount > 0) releaseForeignShard(step, sender);
   replicateUnnoticedSuccessor(step, sender);
   checkClaims(step, sender, header);
   if (!isPromotedReplica) unmarkSlotsOf(step, sender);
@@ -235,7 +239,6 @@ function handleSlotLoss(step: StepContext, loss: Loss): void {
   // about.
   const isReplaced = isPromotedReplica || (isLast && isWholeClaim && !isForcedDatabaseMove(step, loss));
   if (isPromotedReplica && isMaster(myself)) noteReplaced(step);
-  if (isLast) warnOfDiscardedWrites(step, claimant);
   const isMigration = transferred.length === lost.length && !isPromotedReplica;
   if (isPromotedReplica || (wasAway(step) && !isMigration) || isBeingReplaced(state))
     noteTakenSlots(step, claimant, lost.length);
@@ -267,23 +270,6 @@ function handleSlotLoss(step: StepContext, loss: Loss): void {
 function isForcedDatabaseMove({ state, keyspace }: StepContext, { claimant, lost }: Loss): boolean {
   if (state.shardIdOf(claimant) === state.shardIdOf(state.myself)) return false;
   return lost.every((slot) => keyspace.hasPinnedKeys?.(slot) === true);
-}
-
-/**
- * With cluster-write-acks, a master's successor is normally in sync or has fenced the master. Any other successor may
- * have used CLUSTER FAILOVER TAKEOVER, or been elected by a second majority (docs/contributors/races.md).
- */
-function warnOfDiscardedWrites(step: StepContext, claimant: ClusterNode): void {
-  const { state } = step;
-  const { myself, fence, recovery, replication } = state;
-  const { acked } = replication;
-  if (!isMaster(myself) || recovery !== undefined || acked?.epoch !== myself.configEpoch) return;
-  if (acked.inSyncReplicas.includes(claimant.id) || fence?.candidates.has(claimant.id) === true) return;
-  if (state.shardIdOf(claimant) !== state.shardIdOf(myself)) return;
-  step.log(
-    "warning",
-    `Node ${claimant.id} has taken over although it was not in sync with this master. Acknowledged writes may be lost, unless another node had become master meanwhile.`,
-  );
 }
 
 /**
@@ -406,6 +392,7 @@ export function handleUpdate(step: StepContext, body: Extract<BusMessage["body"]
   if (state.isLoading) return;
   const node = state.nodes.get(body.node);
   if (node === undefined || node === state.myself || node.configEpoch >= body.configEpoch) return;
+  if (isUnelectedClaim(state, node, body)) return challenge(step, true);
   const isPromotedReplica = state.isReplicaInShard(node);
   if (state.setMasterRole(node)) step.markTopologyChanged();
   if (isPromotedReplica) noteMemberRole(step, node);
@@ -427,7 +414,7 @@ function resolveEpochCollision(step: StepContext, sender: ClusterNode, senderEpo
   if (!isMaster(myself) || senderEpoch !== myself.configEpoch || sender.id <= myself.id) return;
   // Do not take a new epoch if this master may have been replaced or cannot save the epoch. A later heartbeat
   // then resolves the collision.
-  if (mayBeReplaced(state) || state.manual.phase !== "idle") return;
+  if (mayBeReplaced(state) || isFailingOver(state)) return;
   if (state.saveError !== undefined || !hasNextEpoch(state.currentEpoch)) return;
   step.beginDurableChange();
   state.currentEpoch++;

@@ -6,7 +6,6 @@ import type { BusMessage, LinkId, NodeId } from "./bus/message.ts";
 import type { ClusterOptions } from "./options.ts";
 import type { ReplicationFacts } from "./state.ts";
 import type { ImportProgress } from "./slot-table.ts";
-import type { KnownEpochs } from "./state/failover.ts";
 import type { Handover, HandoverReport, StreamPosition } from "./state/handovers.ts";
 
 export type ClusterEvent =
@@ -50,8 +49,6 @@ export type ClusterEvent =
   | { readonly type: "used" }
   /** A channel or pattern got its first local subscriber. */
   | { readonly type: "subscribed"; readonly key: SubscriptionKey }
-  /** A replica has requested a sync, and the server has not replied yet. */
-  | { readonly type: "syncRequested"; readonly node: NodeId; readonly epochs: KnownEpochs }
   /** The replication status changed. Changes to the offset alone are sent at most every 100 ms. */
   | { readonly type: "replication"; readonly facts: ReplicationFacts }
   /**
@@ -123,16 +120,8 @@ export type ClusterEffect =
   /** Pause client writes and replication PINGs until `resumeWrites`. */
   | { readonly type: "pauseWrites" }
   | { readonly type: "resumeWrites" }
-  /**
-   * Used during a failover with cluster-write-acks. Stop (`on` is true) or resume acknowledging
-   * writes to the master. The server must then send a `replication` event immediately.
-   */
-  | { readonly type: "fenceAcks"; readonly on: boolean }
-  /**
-   * With cluster-write-acks: acknowledge no write until each of these nodes has received this master's next list of
-   * in-sync replicas. This replaces the wait for the members of the previous list.
-   */
-  | { readonly type: "awaitListReceipt"; readonly nodes: readonly NodeId[] }
+  /** The nodes that a write waits for may have changed (see `awaitedNodes` in failover/in-sync/list-changes.ts). */
+  | { readonly type: "listChanged" }
   /** Deliver a Pub/Sub message from another node to local subscribers. */
   | {
       readonly type: "deliver";

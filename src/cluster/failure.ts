@@ -9,9 +9,8 @@
 // A "stall" is a period in which the local process did not run, for example because it was suspended. `step`
 // is the context of the event being handled (see step-context.ts).
 import { FLAG_FAIL, FLAG_PFAIL, type NodeId } from "./bus/message.ts";
-import { sendToPeer } from "./failover/write-acks/messages.ts";
-import { isVoter } from "./failover/majority.ts";
 import { cancelDelayedFail, broadcastFail } from "./gossip/fail-broadcast.ts";
+import { addNews } from "./gossip/heartbeats.ts";
 import {
   addFlags,
   dropFlags,
@@ -23,12 +22,11 @@ import {
   isSuspectedOrFailed,
   type ClusterNode,
 } from "./node.ts";
-import { electionMs } from "./options.ts";
 import type { StepContext } from "./step-context.ts";
 
 /**
  * Length of the time window, in node timeouts. A failure report is valid for this long, and a master with
- * slots stays FAIL for this long unless it is reinstated.
+ * slots stays FAIL for this long under Redis's rules.
  */
 const WINDOW_IN_TIMEOUTS = 2;
 
@@ -38,6 +36,8 @@ const WINDOW_IN_TIMEOUTS = 2;
  * the replica finds that out through its own PINGs, slightly later.
  */
 const STALE_MESSAGES_MS = 1000;
+/** The time that failure reports need to follow a FAIL message. */
+const REPORTS_MS = 500;
 
 function windowMs(step: StepContext): number {
   return step.state.options.nodeTimeoutMs * WINDOW_IN_TIMEOUTS;
@@ -131,18 +131,26 @@ export function markFailedOnQuorum(step: StepContext, node: ClusterNode): void {
 export function handleFail(step: StepContext, sender: ClusterNode, failing: NodeId): void {
   cancelDelayedFail(step, sender, failing);
   const node = step.state.nodes.get(failing);
-  if (node === undefined || node === step.state.myself || hasFailed(node)) return;
+  if (node === undefined || node === step.state.myself) return;
+  if (node === sender) noteResignation(step, node);
+  if (hasFailed(node)) return;
   // The sender is a replica that reports its own master as failed. Ignore the message if this node has seen
   // that master alive recently, because the replica itself may be the node that stalled or lost its network.
   if (sender.masterId === failing && wasSeenRecently(step, node)) return;
-  // The message may predate the master's return. The master relies on this voter's confirmation by now.
-  if (isVoter(step.state.myself) && isVoter(node) && hasJustReturned(step, node)) return;
   // If this node is a replica that has just resumed from a stall, a FAIL message about its master may be old.
   // The master may have recovered since, so ignore the message.
   const mayBeStale = step.nowMs - step.state.resumedAtMs < STALE_MESSAGES_MS;
   if (mayBeStale && step.state.masterOf(step.state.myself) === node) return;
   step.log("notice", `FAIL message received from ${sender.id} about ${failing}`);
   markFailed(step, node);
+}
+
+/** Forwards the message to the master's replicas, because the master may not reach them. */
+function noteResignation(step: StepContext, master: ClusterNode): void {
+  master.hasResigned = true;
+  if (!isMaster(step.state.myself)) return;
+  for (const { link, linkUp } of step.state.replicasOf(master))
+    if (link !== undefined && linkUp) step.send(link, { type: "fail", node: master.id });
 }
 
 /**
@@ -156,9 +164,6 @@ function wasSeenRecently(
 ): boolean {
   return nowMs - Math.max(dataReceivedAtMs, pongReceivedAtMs) < state.options.nodeTimeoutMs * 0.75;
 }
-
-const hasJustReturned = (step: StepContext, node: ClusterNode): boolean =>
-  step.nowMs - node.recoveredAtMs < windowMs(step) && node.linkUp && wasSeenRecently(step, node);
 
 function markFailed(step: StepContext, node: ClusterNode): void {
   dropFlags(node, FLAG_PFAIL);
@@ -174,31 +179,30 @@ export function clearFailureIfNeeded(step: StepContext, node: ClusterNode): void
 }
 
 /** Clears PFAIL or FAIL. */
-export function clearFailure(step: StepContext, node: ClusterNode): void {
+function clearFailure(step: StepContext, node: ClusterNode): void {
   if (hasFailed(node)) {
     step.log("notice", `Clear FAIL state for node ${node.id}: node is reachable again.`);
-    reportValidVote(step, node);
+    if (isMaster(step.state.myself))
+      for (const replica of step.state.replicasOf(node)) addNews(step, replica, node);
   }
   dropFlags(node, FLAG_PFAIL | FLAG_FAIL);
-  node.recoveredAtMs = step.nowMs;
+  node.hasResigned = false;
   step.saveSoon();
   step.markTopologyChanged();
-}
-
-/** Notifies a master that has returned of this node's vote for one of its replicas, if the vote still counts. */
-function reportValidVote(step: StepContext, master: ClusterNode): void {
-  const validMs = master.votedAtMs + electionMs(step.state.options) - step.nowMs;
-  if (master.votedFor !== undefined && master.slotCount > 0 && validMs > 0)
-    sendToPeer(step, master, "voteNotice", `${master.votedFor.id} ${validMs}`);
 }
 
 /**
  * Returns true if the FAIL flag of a node that is reachable again may be cleared.
  * 1. A replica, or a master without slots, is cleared immediately, because no failover can be replacing it.
- * 2. A master with slots is cleared only after it has been FAIL for the whole time window, because one of its
- *    replicas may be in the middle of an election. The master can end this wait (failover/reinstatement.ts).
+ * 2. A foreign master is cleared only after the whole time window, because one of its replicas may be in the middle of
+ *    an election. So is a master that wants to be replaced.
+ * 3. Any other master is cleared immediately, because its in-sync list makes that election safe. Its own replicas wait
+ *    until the other masters reach it too: a master that only its replicas can reach must still be replaced.
  */
 function mayClearFailure(step: StepContext, node: ClusterNode): boolean {
-  if (isReplica(node) || node.slotCount === 0) return true;
-  return step.nowMs - node.failedAtMs > windowMs(step);
+  const failedMs = step.nowMs - node.failedAtMs;
+  if (isReplica(node) || node.slotCount === 0 || failedMs > windowMs(step)) return true;
+  if (node.release !== "current" || node.hasResigned) return false;
+  if (step.state.myself.masterId !== node.id) return true;
+  return failedMs > REPORTS_MS && countFailureReports(step, node) < quorum(step);
 }

@@ -6,7 +6,7 @@
 // both can number the messages by counting them, and the messages keep the format that every peer reads.
 import { pinnedDatabaseOf, pinnedSlotOf } from "../engine/pinned-slots.ts";
 import type { NodeId } from "./bus/message.ts";
-import { sendToPeer } from "./failover/write-acks/messages.ts";
+import type { OwnMessage } from "./bus/own-messages.ts";
 import { ping } from "./gossip/heartbeats.ts";
 import { type ClusterNode, isInHandshake, isSuspectedOrFailed } from "./node.ts";
 import type { ClusterState } from "./state.ts";
@@ -97,7 +97,7 @@ function requestMarkers(step: StepContext, handover: Handover, databases: readon
     askedAtMs.set(peer.id, nowMs);
     // This marker precedes the request on its link, so the source's own marker confirms it.
     if (peer.id === source) sendMarker(step, peer, id, state.myself.id);
-    sendToPeer(step, peer, "markerRequest", [id, source, ...databases].join(" "));
+    step.sendTo(peer, { type: "markerRequest", id, source, databases });
   }
 }
 
@@ -134,12 +134,15 @@ export function endHandover(
   }
 }
 
-export function handleMarkerRequest(step: StepContext, target: ClusterNode, text: string): void {
+export function handleMarkerRequest(
+  step: StepContext,
+  target: ClusterNode,
+  { id, source, databases }: OwnMessage<"markerRequest">,
+): void {
   const { handovers, myself, nodes } = step.state;
-  const [id = "", source = "", ...databases] = text.split(" ");
   sendMarker(step, target, id, target.id);
   if (source !== myself.id) return sendMarker(step, nodes.get(source), id, target.id);
-  for (const database of databases.map(Number))
+  for (const database of databases)
     if (pinnedSlotOf(database) !== undefined) handovers.outgoing.set(database, id);
 }
 
@@ -147,49 +150,52 @@ function sendMarker(step: StepContext, node: ClusterNode | undefined, id: string
   if (node?.linkUp !== true) return;
   const { handovers, links } = step.state;
   links.get(node.link!)!.forwardsAllUntilMs = step.nowMs + FORWARD_ALL_MS;
-  sendToPeer(step, node, "marker", `${id} ${target} ${ownStream(step)} ${handovers.publishedCount}`);
+  step.sendTo(node, {
+    type: "marker",
+    id,
+    target,
+    stream: ownStream(step),
+    number: handovers.publishedCount,
+  });
 }
 
 /** Publisher: ends the numbering on a link when its time is over. Call it before a message is sent or skipped. */
 export function expireNumbering(step: StepContext, node: ClusterNode, link: Link): void {
   if (link.forwardsAllUntilMs === undefined || step.nowMs < link.forwardsAllUntilMs) return;
   link.forwardsAllUntilMs = undefined;
-  sendToPeer(step, node, "marker");
+  step.sendTo(node, { type: "markerEnd" });
 }
 
-export function handleMarker(step: StepContext, link: Link, sender: ClusterNode, text: string): void {
+export function handleMarkerEnd(link: Link, sender: ClusterNode): void {
+  sender.lastPosition = link.position = undefined;
+}
+
+export function handleMarker(
+  step: StepContext,
+  link: Link,
+  sender: ClusterNode,
+  marker: OwnMessage<"marker">,
+): void {
   const { myself, nodes } = step.state;
-  const [id = "", targetId = "", stream = "", count] = text.split(" ");
-  const number = Number(count);
-  link.position = Number.isSafeInteger(number) ? { stream, number } : undefined;
-  sender.lastPosition = link.position;
-  const target = nodes.get(targetId);
-  if (link.position === undefined || target === undefined || target === sender) return;
-  if (target !== myself) return sendToPeer(step, target, "markerSeen", `${id} ${sender.id}`);
+  const { id, stream, number } = marker;
+  sender.lastPosition = link.position = { stream, number };
+  const target = nodes.get(marker.target);
+  if (target === undefined || target === sender) return;
+  if (target !== myself) return void step.sendTo(target, { type: "markerSeen", id, publisher: sender.id });
   const handover = findIncoming(step, id);
   if (handover?.awaitedHere.delete(sender.id) !== true) return;
   handover.starts.set(stream, number);
   if (hasAllMarkers(handover)) step.do({ type: "handoverReady" });
 }
 
-export function handleMarkerSeen(step: StepContext, text: string): void {
-  const [id = "", publisher = ""] = text.split(" ");
+export function handleMarkerSeen(step: StepContext, { id, publisher }: OwnMessage<"markerSeen">): void {
   const handover = findIncoming(step, id);
   if (handover?.awaitedAtSource.delete(publisher) === true && hasAllMarkers(handover))
     step.do({ type: "handoverReady" });
 }
 
 export function sendHandoverReport(step: StepContext, targetId: NodeId, report: HandoverReport): void {
-  const { id, database, subscriberCount, terms } = report;
-  const target = step.state.nodes.get(targetId);
-  if (target !== undefined)
-    sendToPeer(step, target, "handoverReport", [id, database, subscriberCount, ...terms].join(" "));
-}
-
-export function handleHandoverReport(step: StepContext, text: string): void {
-  const [id = "", database, count, ...terms] = text.split(" ");
-  const report = { id, database: Number(database), subscriberCount: Number(count), terms };
-  step.do({ type: "handoverReported", report });
+  step.sendTo(step.state.nodes.get(targetId), { type: "handoverReport", ...report });
 }
 
 const findIncoming = ({ state }: StepContext, id: string): Handover | undefined =>

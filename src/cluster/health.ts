@@ -1,7 +1,5 @@
 // Computes cluster_state (ok or fail), which decides whether this node serves requests.
-import { driveReinstatement } from "./failover/reinstatement.ts";
-import { RestartCheck } from "./failover/restart.ts";
-import { isAwaitingCandidates } from "./failover/write-acks/fencing.ts";
+import { driveRecovery } from "./failover/in-sync/recovery.ts";
 import { hasFailed, isInHandshake, isMaster, isSuspectedOrFailed } from "./node.ts";
 import { SLOT_COUNT } from "../../assembly/abi.ts";
 import { quorum } from "./failure.ts";
@@ -19,7 +17,6 @@ const REJOIN_MAX_MS = 5000;
 export class Health {
   #minorityAtMs = -REJOIN_MAX_MS;
   #isWaitingForPeers: boolean;
-  readonly #restartCheck = new RestartCheck();
 
   /**
    * @param restarted true if this node restarted as a master with slots, so its saved state may be outdated
@@ -43,7 +40,6 @@ export class Health {
     this.startedAtMs = step.nowMs;
     this.#isWaitingForPeers = true;
     state.isCurrent = false;
-    state.reinstatement?.confirmed.clear();
     step.pending.health = true;
     for (const node of state.peers()) {
       step.dropLink(node);
@@ -59,8 +55,9 @@ export class Health {
     const { state, nowMs } = step;
     const reachable = countMasters(step);
     const isWaiting = this.#waitForPeers(step);
-    if (!isWaiting) this.#restartCheck.advance(step, nowMs - this.startedAtMs);
-    if (isWaiting || state.recovery !== undefined || isAwaitingCandidates(state)) {
+    if (!isWaiting) driveRecovery(step);
+    const { kind } = state.status;
+    if (isWaiting || kind === "recovering" || kind === "blocked") {
       state.isCurrent = false;
       if (state.ok) {
         state.ok = false;
@@ -75,12 +72,10 @@ export class Health {
     const hasQuorum = reachable >= quorum(step);
     // If no master owns a slot, this node cannot be in a minority partition.
     if (!hasQuorum && state.size > 0) this.#minorityAtMs = nowMs;
-    driveReinstatement(step);
-    const isConfirmed = hasQuorum && state.reinstatement === undefined;
-    const ok = isConfirmed && (!state.options.requireFullCoverage || isCovered(step));
+    const ok = hasQuorum && (!state.options.requireFullCoverage || isCovered(step));
     const rejoinMs = Math.min(REJOIN_MAX_MS, Math.max(REJOIN_MIN_MS, state.options.nodeTimeoutMs));
     const isBack = nowMs - this.#minorityAtMs >= rejoinMs;
-    state.isCurrent = isConfirmed && isBack;
+    state.isCurrent = hasQuorum && isBack;
     // A replica serves again before the rejoin delay has passed, and no event marks the end of that delay.
     const isPending = !ok || !isBack;
     if (ok === state.ok) return isPending;

@@ -41,18 +41,15 @@ import {
   FLAG_MYSELF,
   type BusMessage,
   type LinkId,
-  type NodeId,
 } from "./bus/message.ts";
 import { addSubscription } from "./bus/pubsub.ts";
 import { RunningClock } from "./clock.ts";
 import type { ClusterEffect, ClusterEvent } from "./events.ts";
 import { ageElection, driveElection } from "./failover/election.ts";
-import { abortElections, ageManual, checkCaughtUp, pingSuccessor } from "./failover/manual-failover.ts";
+import { ageManual, checkCaughtUp, pingSuccessor } from "./failover/manual-failover.ts";
 import { ageShardChange, restoreShardChange } from "./failover/successor.ts";
-import { clearSiblingStatuses } from "./failover/write-acks/eligibility.ts";
-import { answerCandidates, unfence, restoreFence } from "./failover/write-acks/fencing.ts";
-import { endRecovery, mustRecover } from "./failover/write-acks/recovery.ts";
-import { handleSyncRequest } from "./failover/write-acks/rivals.ts";
+import { driveList } from "./failover/in-sync/list-changes.ts";
+import { ownRecord } from "./failover/in-sync/records.ts";
 import { attributesForRemoved } from "./gossip/attributes.ts";
 import { broadcastPong, sendHeartbeat, sendNews } from "./gossip/heartbeats.ts";
 import { onResolved } from "./gossip/hostnames.ts";
@@ -79,6 +76,7 @@ import {
   verifyMovedSlots,
 } from "./stale-keys.ts";
 import { ClusterState, randomId, type ReplicationFacts } from "./state.ts";
+import { recovering } from "./state/in-sync.ts";
 import { StepContext, UNSOLICITED_PONGS_PER_TICK } from "./step-context.ts";
 import { tick } from "./tick.ts";
 
@@ -143,8 +141,6 @@ class Machine implements ClusterMachine {
   readonly #health: Health;
   /** True if the node has started without nodes.conf, or its first run ended during the address check. */
   readonly #isNew: boolean;
-  /** The replicas for which this master had paused writes when it stopped. */
-  readonly #savedCandidates: readonly NodeId[];
   #ticks = 0;
   #healthPending = false;
   /**
@@ -182,14 +178,12 @@ class Machine implements ClusterMachine {
     this.#health = new Health(nowMs, wasServing && this.state.nodes.size > 1);
     this.state.configure(options);
     this.state.solo = isAlone(this.state);
-    this.state.hasNeverReplicated = self === undefined;
     this.#isNew = self === undefined || saved.isAddressUnchecked === true;
     if (this.state.solo && saved.conflictPort === options.port)
       this.state.addressCheck = { phase: "conflict" };
-    if (mustRecover(this.state)) this.state.recovery = new Map();
-    if (options.writeAcks > 0) restoreFence(this.#step, saved.competingCandidates ?? [], saved.fenceEpochs);
-    this.#savedCandidates = isMaster(this.state.myself) ? [...(saved.yieldedTo?.keys() ?? [])] : [];
-    this.#updateDurabilityId();
+    // A replica can attach before nodes.conf has it, so even a master without a record asks.
+    const mayLackWrites = (wasServing && this.state.nodes.size > 1) || ownRecord(this.state) !== undefined;
+    if (isMaster(this.state.myself) && mayLackWrites) this.state.status = recovering(nowMs);
     this.#routes.refresh(this.state);
     if (this.#isNew) this.#step.saveNow();
   }
@@ -208,13 +202,6 @@ class Machine implements ClusterMachine {
         else connectOrWait(this.#step, node);
       }
       replicateFromMaster(this.#step);
-      if (this.state.recovery !== undefined && this.state.options.writeAcks > 0)
-        this.#step.log(
-          "notice",
-          "Replicas may have writes that were lost in this restart. Comparing data with them before serving.",
-        );
-      if (this.state.fence !== undefined) this.#step.do({ type: "fenceAcks", on: true });
-      if (this.#savedCandidates.length > 0) abortElections(this.#step, this.#savedCandidates);
     });
   }
 
@@ -268,18 +255,15 @@ class Machine implements ClusterMachine {
         return onResolved(step, event.name, event.ips);
       case "configured": {
         const changesMasterPort = event.options.replicatesOverTls !== state.options.replicatesOverTls;
-        if (state.options.writeAcks > 0 && event.options.writeAcks === 0) endRecovery(step);
         state.configure(event.options);
         if (!event.options.solo) endSolo(step);
-        this.#updateDurabilityId();
         for (const link of state.links.values())
           if (attributesForRemoved(state, link) !== undefined) sendHeartbeat(step, link, "pong", undefined);
         if (changesMasterPort) replicateFromMaster(step);
-        if (event.options.writeAcks === 0) unfence(step);
         step.saveSoon();
         step.markTopologyChanged();
         step.pending.announce = true;
-        return;
+        return driveList(step);
       }
       case "saveFailed":
         return this.#onSaveFailed(event.reason, event.ofStep);
@@ -294,8 +278,6 @@ class Machine implements ClusterMachine {
         return addSubscription(step, event.key);
       case "replication":
         return this.#onReplication(event.facts);
-      case "syncRequested":
-        return handleSyncRequest(step, event.node, event.epochs);
       case "imported":
         this.#onReplication(event.facts);
         return noteReplicatedImports(step, event.slots);
@@ -309,14 +291,6 @@ class Machine implements ClusterMachine {
     }
   }
 
-  /** An ID must leave nodes.conf before this node acknowledges a write that is not synced. */
-  #updateDurabilityId(): void {
-    const { state } = this;
-    if ((state.options.syncsAckedWrites === true) === (state.durabilityId !== undefined)) return;
-    state.durabilityId = state.durabilityId === undefined ? state.randomId().slice(0, 8) : undefined;
-    this.#step.saveNow();
-  }
-
   #onReplication(facts: ReplicationFacts): void {
     const step = this.#step;
     const { state } = this;
@@ -325,10 +299,6 @@ class Machine implements ClusterMachine {
     const hasData = facts.offset > 0;
     if (isReplica(state.myself) && hasData !== state.replication.offset > 0) step.pending.announce = true;
     if (facts.masterLinkUp && !state.replication.masterLinkUp) noteResync(step);
-    state.hasSyncedWithMaster ||= facts.masterLinkUp;
-    if (hasData || facts.masterLinkUp || facts.acked !== undefined) state.hasNeverReplicated = false;
-    if (facts.masterLinkUp) state.formerMasterEpoch = 0;
-    if (facts.masterLinkUp || facts.isLoadingFullSync === true) state.isPredecessor = false;
     const masterLastSeenAtMs =
       facts.masterLastSeenAtMs === 0 ? 0 : this.#clock.fromSteady(facts.masterLastSeenAtMs);
     const haveIndexesChanged = facts.indexes !== state.replication.indexes;
@@ -337,7 +307,7 @@ class Machine implements ClusterMachine {
     const master = haveIndexesChanged ? state.masterOf(state.myself) : undefined;
     if (master !== undefined) broadcastPong(step, [master, ...state.replicasOf(master)]);
     checkCaughtUp(step);
-    answerCandidates(step);
+    driveList(step);
     if (facts.writesPaused) pingSuccessor(step);
   }
 
@@ -352,6 +322,7 @@ class Machine implements ClusterMachine {
       this.#health.onResume(step);
       if (state.unsettledSinceMs !== undefined) state.unsettledSinceMs = step.nowMs;
     }
+    if (state.status.kind === "recovering") state.status = recovering(step.nowMs);
     markMovedSlotsUnverified(step);
     if (state.slots.unverified.size > 0) step.markTopologyChanged(); // a master announces them as stale
     if (state.unsettledSinceMs === undefined) settleSlotsWithKeys(step, state.nodes.size === 1);
@@ -422,7 +393,6 @@ class Machine implements ClusterMachine {
       this.#health.onResume(step);
     }
     if (this.#clock.stalledMs > 0) {
-      clearSiblingStatuses(step);
       this.state.reservations.clear(); // the clock stopped while the process was not running, so epochs reserved for slot migrations may have expired unnoticed
       this.state.delayedFails.clear(); // the failed nodes may have recovered while the process was not running
       ageElection(step, this.#clock.stalledMs);
@@ -546,15 +516,13 @@ function restoreState(
   for (const slot of slotsIn(saved.departed ?? [])) state.slots.departed.add(slot);
   if (saved.shardChange !== undefined) restoreShardChange(state, saved.shardChange, nowMs);
   (state.shardMasterOf(state.myself) ?? state.myself).shardId ??= saved.shardId;
-  for (const node of state.nodes.values()) {
-    node.shardId ??= saved.peerShardIds?.get(node.id);
-    node.listsRevokedAtEpoch = saved.revokedLists?.get(node.id) ?? 0;
-  }
-  state.durabilityId = saved.durabilityId;
+  for (const node of state.nodes.values()) node.shardId ??= saved.peerShardIds?.get(node.id);
+  for (const [shardId, stored] of saved.shards ?? []) state.shards.set(shardId, stored);
   state.lastVoteEpoch = saved.lastVoteEpoch;
-  state.formerMasterEpoch = saved.formerMasterEpoch ?? 0;
   state.currentEpoch = saved.currentEpoch;
   for (const node of saved.nodes) state.currentEpoch = Math.max(state.currentEpoch, node.configEpoch);
+  for (const { record, promisedEpoch } of state.shards.values())
+    state.currentEpoch = Math.max(state.currentEpoch, record.epoch, promisedEpoch);
   return state;
 }
 

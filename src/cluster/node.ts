@@ -33,21 +33,6 @@ export interface PreferredCandidate {
   readonly nextCandidate?: NodeId;
 }
 
-/** Nodes that a candidate has compared itself with, and the epoch of its list of in-sync replicas. */
-export interface InSyncList {
-  readonly epoch: number;
-  readonly inSyncReplicas: readonly NodeId[];
-}
-
-/** The quorums with which a candidate requests votes in an epoch (see failover/write-acks/eligibility.ts). */
-export interface QuorumDeclaration {
-  readonly epoch: number;
-  readonly hasListQuorum: boolean;
-  readonly shard: InSyncList | undefined;
-  /** The number of nodes that the shard quorum does without. */
-  readonly missingCount?: number;
-}
-
 /** The bus extensions that a peer knows. `redis` is Redis 7.2 and later, or Valkey 7.2. */
 export type BusDialect = "redis7.0" | "redis" | "valkey" | "slotmesh";
 
@@ -71,6 +56,11 @@ export interface ClusterNode {
   indexes: IndexBuildState | undefined;
   /** According to the node's last heartbeat. */
   dialect: BusDialect;
+  /**
+   * `foreign`: Redis, Valkey or the previous release of slotmesh, which keep no in-sync list. Undefined until the node's
+   * heartbeats show it.
+   */
+  release: "current" | "foreign" | undefined;
   /** Replica: the id of its master, which may not be a known node yet. */
   masterId: NodeId | null;
   configEpoch: number;
@@ -100,8 +90,8 @@ export interface ClusterNode {
   lastPosition: StreamPosition | undefined;
   /** When FAIL was set. */
   failedAtMs: number;
-  /** When PFAIL or FAIL was last cleared. */
-  recoveredAtMs: number;
+  /** True if the node has flagged itself FAIL, to be replaced (failover/in-sync/resignation.ts). */
+  hasResigned: boolean;
   /** When a replica of this master last requested a vote while the master was marked FAIL. */
   candidateAskedAtMs: number;
   /** When the local node last voted for a replica of this master. */
@@ -118,15 +108,6 @@ export interface ClusterNode {
    * atomic slot migration (see requests/reservations.ts).
    */
   pendingTransfers: readonly PendingTransfer[];
-  /** With cluster-write-acks: what the node has last declared as a failover candidate. */
-  declaration: QuorumDeclaration | undefined;
-  /**
-   * The epoch in which the local node last revoked this master's lists of in-sync replicas with a vote. The
-   * revocation lasts until the master's configEpoch reaches this epoch.
-   */
-  listsRevokedAtEpoch: number;
-  /** The candidate for which the lists are revoked, if it is known to be the only one. */
-  listsRevokedBy: NodeId | undefined;
   replicationOffset: number;
   replicationOffsetAtMs: number;
   /** Failure reports: the masters that report the node as failing, with the time of their last report. */
@@ -207,6 +188,7 @@ export function createNode(id: NodeId, ordinal: number, flags: number, nowMs: nu
     settingsVersion: undefined,
     indexes: undefined,
     dialect: "redis7.0",
+    release: undefined,
     configEpoch: 0,
     slots: NO_SLOTS,
     areSlotsShared: true,
@@ -218,15 +200,12 @@ export function createNode(id: NodeId, ordinal: number, flags: number, nowMs: nu
     dataReceivedAtMs: 0,
     lastPosition: undefined,
     failedAtMs: 0,
-    recoveredAtMs: 0,
+    hasResigned: false,
     candidateAskedAtMs: 0,
     votedAtMs: 0,
     candidateDeferredAtMs: 0,
     votedFor: undefined,
     pendingTransfers: NO_TRANSFERS,
-    declaration: undefined,
-    listsRevokedAtEpoch: 0,
-    listsRevokedBy: undefined,
     replicationOffset: 0,
     replicationOffsetAtMs: 0,
     reports: undefined,
@@ -262,6 +241,8 @@ export const hasFailed = has(FLAG_FAIL);
 export const hasNoAddress = has(FLAG_NOADDR);
 export const isSuspectedOrFailed = has(FLAG_PFAIL | FLAG_FAIL);
 export const isBarredFromFailover = has(FLAG_NOFAILOVER);
+
+export const isForeign = ({ release }: ClusterNode): boolean => release === "foreign";
 
 export function addFlags(node: Flags, flags: number): void {
   node.flags |= flags;

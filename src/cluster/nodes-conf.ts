@@ -13,14 +13,9 @@
 //   reject a new owner whose configEpoch is lower than the recorded owner's.
 // - `given`: slots that have moved from this node's shard to another shard (see stale-keys.ts). The code
 //   calls them `departed`.
-// - `rivals`: other replicas that may be replacing this shard's master, with cluster-write-acks. This node is
-//   "fenced": it acknowledges no writes until their elections have ended (see
-//   failover/write-acks/fencing.ts). `fenced-<id> <epoch>` is the last epoch in which such a replica may win.
-// - `revoked-<id> <epoch>`: this voter has revoked that master's lists of in-sync replicas (see failover/voting.ts).
-// - `peer-<id>-<shard id> 1`: the shard of another master, which cannot announce it while it is down. Without
-//   cluster-write-acks, only a master saves it, for its predecessors (see failover/write-acks/members.ts).
-// - `durable-<id> 1` and `formerMasterEpoch`: see `durabilityId` and `formerMasterEpoch` in state.ts.
-// - `yielded-<id> 1`: a replica for which this master has paused writes (see failover-abort.ts).
+// - `record-<text> <promisedEpoch>` and `voters-<shard id>-<text> 1`: what this node has saved about the in-sync list of
+//   a shard. record-text.ts has the format.
+// - `peer-<id>-<shard id> 1`: the shard of a predecessor of this master, which cannot announce it while it is down.
 // - `taker-<id> <count>`: a node that took slots while this shard's master was being replaced (see
 //   failover/successor.ts). `successor-<id> 1` marks the taker that was a replica in this shard, and
 //   `rejoining 1` means that this node has yet to choose its new master. The id is part of the name because
@@ -44,14 +39,14 @@ import {
   FLAG_REPLICA,
   type NodeId,
 } from "./bus/message.ts";
-import { candidatesOf } from "./failover/manual-failover.ts";
 import { promotedMember } from "./failover/successor.ts";
-import { competingCandidatesOf } from "./failover/write-acks/fencing.ts";
 import { isInHandshake, isMaster, isReplica, type ClusterNode } from "./node.ts";
 import { BUS_OFFSET } from "./options.ts";
 import { type ClientOrigin, ipFor, portFor } from "./requests/client-address.ts";
+import { formatRecord, formatVoters, parseRecord, parseVoters } from "./record-text.ts";
 import type { ClusterState } from "./state.ts";
 import type { SavedShardChange } from "./state/failover.ts";
+import type { StoredShard } from "./state/in-sync.ts";
 
 /** Flag names in output order. The protocol uses `slave` for a replica. */
 const FLAG_NAMES = [
@@ -69,9 +64,8 @@ const SUCCESSOR = "successor-";
 const TAKER = "taker-";
 const SHARD = "shard-";
 const PEER = "peer-";
-const DURABLE = "durable-";
-/** The variables that map a node to a number, by the part of their name before the node's id. */
-const BY_NODE = { "fenced-": "fenceEpochs", "revoked-": "revokedLists", "yielded-": "yieldedTo" } as const;
+const RECORD = "record-";
+const VOTERS = "voters-";
 
 // --- Writing ---
 
@@ -135,32 +129,28 @@ export function describeNodes(state: ClusterState, client?: ClientOrigin): strin
   return text;
 }
 
-function candidatesText(state: ClusterState): string {
-  const competingCandidates = competingCandidatesOf(state);
-  let text = competingCandidates.length === 0 ? "" : ` rivals ${competingCandidates.join(",")}`;
-  for (const id of competingCandidates) {
-    const { untilEpoch } = state.fence!.candidates.get(id)!;
-    if (untilEpoch !== Infinity) text += ` fenced-${id} ${untilEpoch}`;
+function recordsText({ shards }: ClusterState): string {
+  let text = "";
+  for (const { record, promisedEpoch, voters } of shards.values()) {
+    text += ` ${RECORD}${formatRecord(record)} ${promisedEpoch}`;
+    if (voters !== undefined) text += ` ${VOTERS}${record.shardId}-${formatVoters(voters)} 1`;
   }
-  for (const id of candidatesOf(state)) text += ` yielded-${id} 1`;
   return text;
 }
 
-function writeAcksText(state: ClusterState): string {
-  const { durabilityId, formerMasterEpoch, myself, nodes, options } = state;
-  let text = durabilityId === undefined ? "" : ` ${DURABLE}${durabilityId} 1`;
-  if (options.writeAcks > 0 && formerMasterEpoch > 0) text += ` formerMasterEpoch ${formerMasterEpoch}`;
+/** A restarted master needs these IDs to find the replicas of its predecessors. */
+function predecessorsText(state: ClusterState): string {
+  const { myself, nodes } = state;
+  if (!isMaster(myself)) return "";
+  const shardId = state.shardIdOf(myself);
   // A node that has replicas may still appear as a replica itself.
   const replicated = new Set(nodes.all.map(({ masterId }) => masterId));
-  for (const node of nodes.values()) {
-    const { id, configEpoch, listsRevokedAtEpoch, shardId } = node;
-    if (listsRevokedAtEpoch > configEpoch) text += ` revoked-${id} ${listsRevokedAtEpoch}`;
-    // Without the directive, only a restarted master needs the ID, to find the replicas of its predecessor.
-    const isNeeded = options.writeAcks > 0 || (isMaster(myself) && shardId === state.shardIdOf(myself));
-    if (isNeeded && node !== myself && (isMaster(node) || replicated.has(id)) && shardId !== undefined)
-      text += ` ${PEER}${id}-${shardId} 1`;
-  }
-  return text;
+  return nodes.all
+    .filter(
+      (node) => node !== myself && node.shardId === shardId && (isMaster(node) || replicated.has(node.id)),
+    )
+    .map(({ id }) => ` ${PEER}${id}-${shardId} 1`)
+    .join("");
 }
 
 /** Returns the contents of nodes.conf. */
@@ -168,7 +158,7 @@ export function formatNodesConf(state: ClusterState): string {
   let text = "";
   for (const node of state.nodes.values()) if (!isInHandshake(node)) text += `${describeNode(state, node)}\n`;
   const { currentEpoch, lastVoteEpoch } = state;
-  return `${text}vars currentEpoch ${currentEpoch} lastVoteEpoch ${lastVoteEpoch}${leavingText(state)}${disownedText(state)}${departedText(state)}${candidatesText(state)}${writeAcksText(state)}${shardChangeText(state)}${shardIdText(state)}${addressCheckText(state)}\n`;
+  return `${text}vars currentEpoch ${currentEpoch} lastVoteEpoch ${lastVoteEpoch}${leavingText(state)}${disownedText(state)}${departedText(state)}${recordsText(state)}${predecessorsText(state)}${shardChangeText(state)}${shardIdText(state)}${addressCheckText(state)}\n`;
 }
 
 function addressCheckText({ addressCheck, options }: ClusterState): string {
@@ -236,14 +226,8 @@ export interface NodesConf {
   readonly leaving: ReadonlyMap<number, NodeId>;
   readonly disowned?: readonly SlotRange[];
   readonly departed?: readonly SlotRange[];
-  /** The `rivals` variable: other replicas whose elections must end before this node acknowledges writes. */
-  readonly competingCandidates?: readonly NodeId[];
-  readonly fenceEpochs?: Map<NodeId, number>;
-  readonly revokedLists?: Map<NodeId, number>;
-  readonly yieldedTo?: Map<NodeId, number>;
+  readonly shards?: Map<string, StoredShard>;
   readonly peerShardIds?: Map<NodeId, string>;
-  readonly durabilityId?: string;
-  readonly formerMasterEpoch?: number;
   readonly shardChange?: SavedShardChange;
   /** The ID of this node's shard. */
   readonly shardId?: string;
@@ -292,25 +276,39 @@ function readVariable(vars: Variables, line: number, name: string, text: string)
   if (name === "leaving") vars.leaving = readLeaving(line, text);
   else if (name === "disowned") vars.disowned = ranges();
   else if (name === "given") vars.departed = ranges();
-  else if (name === "rivals") vars.competingCandidates = text.split(",").map((id) => readId(line, id));
+  else if (name === "rivals")
+    return; // formats 1 to 7; its value is no number
   else {
     const value = readNumber(line, text, `variable ${name}`);
     if (name === "currentEpoch" || name === "lastVoteEpoch" || name === "conflictPort") vars[name] = value;
-    else if (name === "formerMasterEpoch") vars.formerMasterEpoch = value;
     else if (name === "unchecked") vars.isAddressUnchecked = true;
     else if (name === "rejoining") change().isRejoining = true;
     else if (name.startsWith(SHARD)) vars.shardId = readId(line, name.slice(SHARD.length));
     else if (name.startsWith(TAKER)) change().takers.set(readId(line, name.slice(TAKER.length)), value);
     else if (name.startsWith(SUCCESSOR)) change().successor = readId(line, name.slice(SUCCESSOR.length));
-    else if (name.startsWith(DURABLE)) vars.durabilityId = name.slice(DURABLE.length);
+    else if (name.startsWith(RECORD) || name.startsWith(VOTERS))
+      readShard((vars.shards ??= new Map()), line, name, value);
     else if (name.startsWith(PEER)) {
       const [, id, shardId] = name.split("-");
       (vars.peerShardIds ??= new Map()).set(readId(line, id), readId(line, shardId));
     }
-    for (const [prefix, field] of Object.entries(BY_NODE))
-      if (name.startsWith(prefix))
-        (vars[field] ??= new Map()).set(readId(line, name.slice(prefix.length)), value);
   }
+}
+
+/** A shard's `voters` variable follows its `record` variable. */
+function readShard(
+  shards: Map<string, StoredShard>,
+  line: number,
+  name: string,
+  promisedEpoch: number,
+): void {
+  const record = name.startsWith(RECORD) ? parseRecord(name.slice(RECORD.length)) : undefined;
+  if (record !== undefined) return void shards.set(record.shardId, { record, promisedEpoch });
+  const [, shardId = "", text = ""] = /^voters-(\w+)-(.*)$/.exec(name) ?? [];
+  const [stored, voters] = [shards.get(shardId), parseVoters(text)];
+  if (stored === undefined || voters === undefined)
+    throw new NodesConfError(line, `variable ${name} is not valid`);
+  shards.set(shardId, { ...stored, voters });
 }
 
 function readLeaving(line: number, text: string): ReadonlyMap<number, NodeId> {

@@ -1,9 +1,10 @@
 // Configuration of the cluster state machine, and the interface through which it queries the keyspace.
 
-import type { DataPosition } from "./state/failover.ts";
+import type { Position } from "../log/position.ts";
+import type { ReplicaProgress } from "./state/in-sync.ts";
 import type { NodeAddress } from "./node.ts";
 import type { Interest } from "./bus/interest.ts";
-import type { ClientAttributes } from "./bus/message.ts";
+import type { ClientAttributes, NodeId } from "./bus/message.ts";
 
 /** Default offset from the client port to the cluster bus port. */
 export const BUS_OFFSET = 10_000;
@@ -48,10 +49,10 @@ export interface ClusterOptions {
    * timeout.
    */
   readonly fastFail: boolean;
-  /** cluster-write-acks: number of replicas that must have a write before it is acknowledged. */
+  /** cluster-write-acks: the least number of replicas in the in-sync list. */
   readonly writeAcks: number;
-  /** True if cluster-write-acks is on, and this node acknowledges only writes that are fsynced to its AOF. */
-  readonly syncsAckedWrites?: boolean;
+  /** async-replication. */
+  readonly isAsync: boolean;
   /** cluster-replica-no-failover. */
   readonly noFailover: boolean;
   /** True if a node without peers and without slots serves every key (see solo.ts). */
@@ -84,6 +85,7 @@ export const DEFAULT_OPTIONS: ClusterOptions = {
   allowPubsubShardWhenDown: true,
   fastFail: false,
   writeAcks: 0,
+  isAsync: false,
   noFailover: false,
   solo: true,
 };
@@ -101,6 +103,11 @@ const ELECTION_MIN_MS = 2000;
 
 export const electionMs = ({ nodeTimeoutMs }: ClusterOptions): number =>
   Math.max(2 * nodeTimeoutMs, ELECTION_MIN_MS);
+
+/** The position of the files that a restarted master has loaded, or else of the node's last write. */
+export interface DataPosition extends Position {
+  readonly hasKeys: boolean;
+}
 
 /** Live, read-only view of the keys, the replication offset and the Pub/Sub subscriptions. */
 export interface KeyspaceView {
@@ -125,10 +132,12 @@ export interface KeyspaceView {
    * periodic update would be too old.
    */
   replicationOffset?(): number;
-  /** Undefined makes a restarted master serve without a comparison (see failover/restart.ts). */
+  /** Undefined makes a restarted master serve without a comparison (see failover/in-sync/recovery.ts). */
   dataPosition?(): DataPosition | undefined;
-  /** Returns true while a shutdown has paused writes. */
-  isShuttingDown?(): boolean;
+  /** Master: returns the position up to which all awaited replicas have the writes. */
+  committedPosition?(): Position;
+  /** Master: returns undefined if the node has no replication link. */
+  replicaProgress?(id: NodeId): ReplicaProgress | undefined;
   /**
    * Returns the local Pub/Sub subscriptions. The same object is returned until the subscriptions change.
    * Undefined means that this node wants every Pub/Sub message.

@@ -2,7 +2,8 @@
 // nodes.conf, so they must be safe to write there and to parse again. An invalid packet is rejected and its
 // link is closed.
 import { PREVIOUS_LEVEL, TOO_OLD } from "../base/protocol-level.ts";
-import type { BusMessage } from "./bus/message.ts";
+import type { BusMessage, Header } from "./bus/message.ts";
+import { decodeOwnMessage, type ModuleMessage } from "./bus/own-messages.ts";
 import type { ClusterState } from "./state.ts";
 
 /**
@@ -35,11 +36,23 @@ export function validatePacket(
     return `epoch ${invalidEpoch} is too far ahead of the current epoch ${state.currentEpoch}`;
   if (header.port === 0 || header.busPort === 0) return "the sender's port or bus port is 0";
   if (!isAddress(header.ip)) return "invalid sender address";
+  if (body.type === "module") return validateOwnMessage(header, body);
   if (!("extensions" in body)) return undefined;
   const { attributes, hostname = "" } = body.extensions;
   // Redis, Valkey and protocol level 1 announce no level, and neither does the first heartbeat to an unknown peer.
   if ((attributes?.protocolLevel ?? PREVIOUS_LEVEL) < PREVIOUS_LEVEL) return `the peer ${TOO_OLD}`;
   return isHostname(hostname) ? undefined : "invalid sender hostname";
+}
+
+function validateOwnMessage({ currentEpoch }: Header, body: ModuleMessage): string | undefined {
+  const message = decodeOwnMessage(body);
+  if (message === "malformed") return `malformed message of kind ${body.kind}`;
+  if (message === undefined || !("record" in message)) return undefined;
+  const other = message.type === "record" ? message.voters?.epoch : undefined;
+  const epochs = [message.record.epoch, other ?? 0, "epoch" in message ? message.epoch : 0];
+  return Math.max(...epochs) > currentEpoch
+    ? "the record of a shard is ahead of the sender's epoch"
+    : undefined;
 }
 
 /**

@@ -1,40 +1,28 @@
 // Dispatches incoming cluster bus packets by type, like Redis's clusterProcessPacket. The protocol decisions
 // are made in the modules that this file calls. A "link" is one cluster bus connection, and is "outbound" if
 // this node opened it. A "heartbeat" is a PING, PONG or MEET.
-import { byteText } from "../base/byte-text.ts";
 import { type Body, type BusMessage, type Header, type InterestBody, type LinkId } from "./bus/message.ts";
-import { isSlotmeshMessage, KINDS, type ModuleMessage } from "./bus/own-messages.ts";
-import { parseInSyncList, parseShardQuorum } from "./failover/write-acks/messages.ts";
+import { decodeOwnMessage, type OwnMessage } from "./bus/own-messages.ts";
 import { handleInterest } from "./bus/pubsub.ts";
 import { applyClaims, applyHeader, handleUpdate, updateAddress, updateOtherPort } from "./claims.ts";
-import { driveAbort } from "./failover-abort.ts";
 import { handleAuthAck, handleElectionDenied } from "./failover/election.ts";
 import { handleInvitation } from "./failover/failover-invitation.ts";
-import {
-  driveManual,
-  handleAbort,
-  handleManualStart,
-  handlePausedMaster,
-} from "./failover/manual-failover.ts";
-import { handleReinstate, handleVoteNotice, noteOwnFlags } from "./failover/reinstatement.ts";
-import { handleAuthRequest, handleConcession } from "./failover/voting.ts";
-import {
-  handleStatusRequest,
-  handleOutcomeRequest,
-  handleStatusReply,
-} from "./failover/write-acks/eligibility.ts";
-import { releaseFence } from "./failover/write-acks/fencing.ts";
-import { handleTakeOver } from "./failover/write-acks/recovery.ts";
+import { driveManual, handleManualStart, handlePausedMaster } from "./failover/manual-failover.ts";
+import { handlePromiseRequest } from "./failover/in-sync/campaign.ts";
+import { driveList, handleRecordReply } from "./failover/in-sync/list-changes.ts";
+import { handleRecord } from "./failover/in-sync/records.ts";
+import { handleStatusReply, handleStatusRequest, handleTakeOver } from "./failover/in-sync/recovery.ts";
+import { handleAuthRequest } from "./failover/voting.ts";
 import { handleFail, clearFailureIfNeeded } from "./failure.ts";
-import { applyAttributes, attributesFor, dialectOf } from "./gossip/attributes.ts";
+import { applyAttributes, attributesFor, dialectOf, noteRelease, setRelease } from "./gossip/attributes.ts";
 import { applyExtensions, applyGossip } from "./gossip/gossip-section.ts";
 import { admitPeer, completeHandshake, isExpectedPeer, confirmJoin } from "./gossip/handshake.ts";
 import { broadcastPong, recordResponder, ping, sendHeartbeat } from "./gossip/heartbeats.ts";
 import { answerProbe, handleProbeReply, isProbeRequest } from "./gossip/probes.ts";
 import {
   countMessage,
-  handleHandoverReport,
   handleMarker,
+  handleMarkerEnd,
   handleMarkerRequest,
   handleMarkerSeen,
 } from "./handover.ts";
@@ -144,9 +132,13 @@ function dispatchFromKnown(
       return handleAuthAck(step, sender, header);
     case "mfStart":
       handleInvitation(step, sender, header);
-      return handleManualStart(step, sender);
-    case "module":
-      return handleModuleMessage(step, link, sender, header, body);
+      handleManualStart(step, sender);
+      return driveList(step);
+    case "module": {
+      const message = decodeOwnMessage(body);
+      if (typeof message === "object") handleOwnMessage(step, link, sender, header, message);
+      return;
+    }
     case "publish":
     case "publishShard": {
       const { channel, payload } = body;
@@ -159,66 +151,54 @@ function dispatchFromKnown(
   }
 }
 
-/** Dispatches the messages that only slotmesh nodes send (see failover/write-acks/messages.ts). */
-function handleModuleMessage(
+function handleOwnMessage(
   step: StepContext,
   link: Link,
   sender: ClusterNode,
   header: Header,
-  message: ModuleMessage,
+  message: OwnMessage,
 ): void {
-  if (!isSlotmeshMessage(message)) return;
-  const text = byteText(message.payload);
-  switch (message.kind) {
-    case KINDS.statusRequest:
-      return handleStatusRequest(step, sender, header, text);
-    case KINDS.statusReply:
-      return handleStatusReply(step, sender, header, text);
-    case KINDS.withdraw:
-      return releaseFence(step, sender.id);
-    case KINDS.outcomeRequest:
-      return handleOutcomeRequest(step, sender, text);
-    case KINDS.inSync:
-      sender.declaration = {
-        epoch: header.currentEpoch,
-        hasListQuorum: text === "",
-        shard: parseInSyncList(text, step.state.nodes.size),
-      };
-      return;
-    case KINDS.shardQuorum:
-      sender.declaration &&= { ...sender.declaration, ...parseShardQuorum(text, step.state.nodes.size) };
-      return;
-    case KINDS.concede:
-      return handleConcession(step, sender, header, text);
-    case KINDS.abortFailover:
-      return handleAbort(step, sender);
-    case KINDS.takeOver:
-      return handleTakeOver(step, sender, text);
-    case KINDS.reserve:
-      return handleReserve(step, sender, header, text);
-    case KINDS.grant:
-      handleGrant(step, sender, Number(text));
-      return driveAbort(step);
-    case KINDS.cancelReservation:
-      return handleCancellation(step, sender, Number(text));
-    case KINDS.reinstate:
-      return handleReinstate(step, sender);
-    case KINDS.voteNotice:
-      return handleVoteNotice(step, text);
-    case KINDS.markerRequest:
-      return handleMarkerRequest(step, sender, text);
-    case KINDS.marker:
-      handleMarker(step, link, sender, text);
+  if ("record" in message) {
+    setRelease(step, sender, "current");
+    if (step.state.saveError !== undefined) return; // the sender repeats the message
+  }
+  switch (message.type) {
+    case "record":
+      return handleRecord(step, sender, message);
+    case "promiseRequest":
+      return handlePromiseRequest(step, sender, message);
+    case "recordReply":
+      return handleRecordReply(step, sender, message);
+    case "statusRequest":
+      return handleStatusRequest(step, sender, message.shardId);
+    case "statusReply":
+      return handleStatusReply(step, sender, header, message);
+    case "takeOver":
+    case "nomination":
+      return handleTakeOver(step, sender, message);
+    case "reserve":
+      return handleReserve(step, sender, header, message);
+    case "grant":
+      return handleGrant(step, sender, message.epoch);
+    case "deny":
+      handleElectionDenied(step, sender, message.epoch);
+      return handleReservationDenied(step, sender, message.epoch);
+    case "cancelReservation":
+      return handleCancellation(step, sender, message.epoch);
+    case "markerRequest":
+      return handleMarkerRequest(step, sender, message);
+    case "marker":
+      handleMarker(step, link, sender, message);
       return driveManual(step);
-    case KINDS.markerSeen:
-      handleMarkerSeen(step, text);
+    case "markerEnd":
+      return handleMarkerEnd(link, sender);
+    case "markerSeen":
+      handleMarkerSeen(step, message);
       return driveManual(step);
-    case KINDS.handoverReport:
-      return handleHandoverReport(step, text);
-    case KINDS.deny:
-      handleElectionDenied(step, sender, Number(text));
-      return handleReservationDenied(step, sender, Number(text));
-    default: // ignore kinds added by a newer version
+    case "handoverReport":
+      return step.do({ type: "handoverReported", report: message });
+    default:
+      message satisfies never;
   }
 }
 
@@ -236,6 +216,7 @@ function handleHeartbeat(
   }
   const sender = link.inbound ? known : identify(step, link, known, header, body.type);
   if (sender === undefined) return;
+  noteRelease(step, sender, link, body.extensions.attributes);
   if (body.type === "ping") updateAddress(step, sender, link, header);
   updateOtherPort(step, sender, header);
   // Two slotmesh nodes share one link for both directions. On such a link, the peer's own PING counts as a
@@ -252,7 +233,6 @@ function handleHeartbeat(
   applyExtensions(step, sender, body.extensions);
   updateDialect(step, sender, dialect);
   applyAttributes(step, sender, body.extensions.attributes);
-  noteOwnFlags(step, sender, body.gossip, body.type === "pong");
 }
 
 /** Sends this node's attributes as soon as the peer is known to understand them. */

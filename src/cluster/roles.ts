@@ -1,13 +1,13 @@
 // Changes this node's own role: becoming a replica, switching to another master, and promotion to master.
 import { forEachSlot, slotRanges, slotsIn } from "../base/slot-bitmap.ts";
 import { endManual } from "./failover/manual-failover.ts";
-import { withdraw } from "./failover/write-acks/eligibility.ts";
-import { releaseFenceForWinner } from "./failover/write-acks/fencing.ts";
+import { ownRecord } from "./failover/in-sync/records.ts";
 import { broadcastPong } from "./gossip/heartbeats.ts";
 import { type ClusterNode, isMaster, isReplica } from "./node.ts";
 import { portOf } from "./options.ts";
 import { markDeparted, markMovedSlotsUnverified } from "./stale-keys.ts";
 import { NOTHING_REPLICATED } from "./state.ts";
+import { SERVING } from "./state/in-sync.ts";
 import type { StepContext } from "./step-context.ts";
 
 /**
@@ -19,23 +19,17 @@ import type { StepContext } from "./step-context.ts";
  */
 export function becomeReplicaOf(step: StepContext, master: ClusterNode, isPromotedReplica = false): void {
   const { state } = step;
-  state.isPredecessor = isPromotedReplica && isMaster(state.myself) && state.recovery === undefined;
   endManual(step); // resumes writes if this master was paused for a manual failover
-  withdraw(step);
-  releaseFenceForWinner(step, master.id);
-  state.recovery = undefined;
-  state.rivalReports = undefined;
-  state.hasSyncedWithMaster = false;
+  state.status = SERVING;
+  state.campaign = state.term = undefined;
   state.election = { phase: "idle" }; // any votes were for replacing the previous master
-  state.askedSiblingsAtMs = 0;
   const shardMaster = state.shardMasterOf(state.myself);
   const formerSlots = shardMaster === undefined ? [] : slotsIn(slotRanges(shardMaster.slots));
-  // This does not compare shard IDs, because an UPDATE message names a master without its shard.
-  if (shardMaster !== master)
-    state.formerMasterEpoch = Math.max(state.formerMasterEpoch, shardMaster?.configEpoch ?? 0);
-  // With cluster-write-acks, a node that has missed a failover keeps its position. It may have the latest writes.
-  const isSuccessor = formerSlots.length === 0 && state.shardIdOf(master) === state.shardIdOf(state.myself);
-  const sharesHistory = isPromotedReplica || (isSuccessor && state.replication.acked !== undefined);
+  // A node that has missed a failover keeps its position too. It may have the last copy of some writes.
+  const record = ownRecord(state);
+  const isSameShard = formerSlots.length === 0 && state.shardIdOf(master) === state.shardIdOf(state.myself);
+  const sharesHistory =
+    isPromotedReplica || record?.master === master.id || (isSameShard && record !== undefined);
   // Imported keys stay in this node's data until a full sync replaces them. The new master may never have owned them.
   const { importing, replicatedImports } = state.slots;
   for (const slot of [...importing.keys(), ...replicatedImports.keys()])
@@ -58,8 +52,7 @@ export function becomeReplicaOf(step: StepContext, master: ClusterNode, isPromot
   step.saveNow();
   step.markTopologyChanged();
   step.pending.announceLater = true;
-  // With cluster-write-acks, the new master rejects writes until it knows one of its replicas.
-  if (isPromotedReplica && state.options.writeAcks > 0) broadcastPong(step, [master]);
+  if (sharesHistory) broadcastPong(step, [master]); // the master lists only nodes that it knows as its replicas
 }
 
 /**
@@ -84,7 +77,6 @@ export function becomeMaster(step: StepContext): void {
   if (!state.setMasterRole(state.myself)) return;
   step.replicationTarget = undefined;
   state.shardChange = undefined;
-  releaseFenceForWinner(step, state.myself.id);
   step.do({ type: "promote" });
   step.saveNow();
   step.markTopologyChanged();

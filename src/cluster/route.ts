@@ -12,7 +12,7 @@ import type { ClusterState } from "./state.ts";
 /** The part of the cluster state that routing reads. */
 export interface RoutingState extends Pick<
   ClusterState,
-  "solo" | "ok" | "isCurrent" | "options" | "myself" | "nodes" | "recovery"
+  "solo" | "ok" | "isCurrent" | "options" | "myself" | "nodes" | "status"
 > {
   readonly slots: Pick<ClusterState["slots"], "owner" | "migrating" | "importing"> & {
     readonly leaving: { has(slot: number): boolean };
@@ -30,7 +30,7 @@ export function copyRoutingState({
   options,
   myself,
   nodes,
-  recovery,
+  status,
   slots,
 }: RoutingState): RoutingState {
   const owners = Array.from({ length: SLOT_COUNT }, (_, slot) => slots.owner(slot));
@@ -43,7 +43,7 @@ export function copyRoutingState({
     options,
     myself,
     nodes,
-    recovery,
+    status,
     slots: { owner: (slot) => owners[slot], migrating, importing, leaving },
   };
 }

@@ -7,8 +7,6 @@
 //   is an action that a step asks the server to perform.
 // - A node's "claim" is the set of slots that it announces as its own. If two nodes claim a slot, the greater
 //   configEpoch wins.
-// - With cluster-write-acks, a master confirms a write to the client only after enough replicas have
-//   acknowledged the write.
 // - An "atomic slot migration" copies the keys of some slots to a target master, and then transfers
 //   ownership of all those slots at once. The target first "reserves" a new epoch for its claim, by a vote of the masters.
 import {
@@ -39,16 +37,8 @@ import {
 } from "./node.ts";
 import { intern } from "./interning.ts";
 import { NodeMap } from "./node-map.ts";
-import type {
-  Election,
-  ManualFailover,
-  Fence,
-  KnownEpochs,
-  Reinstatement,
-  ReplicaStatuses,
-  ShardChange,
-  Reservation,
-} from "./state/failover.ts";
+import type { Election, ManualFailover, ShardChange, Reservation } from "./state/failover.ts";
+import { type Campaign, type MasterStatus, SERVING, type StoredShard, type Term } from "./state/in-sync.ts";
 import type { ClusterOptions, Random } from "./options.ts";
 import { SlotTable } from "./slot-table.ts";
 import type { Link, Lookup } from "./state/link.ts";
@@ -77,12 +67,10 @@ export interface ReplicationFacts {
   readonly isLoadingFullSync?: true;
   /** Replica: set if it has search indexes. */
   readonly indexes?: IndexBuildState;
-  /** Set if the data includes a list of in-sync replicas (cluster-write-acks). */
-  readonly acked?: AckedWrites;
-  /** True if this node has stopped sending acknowledgements, after a `fenceAcks` effect. */
-  readonly isFenced?: true;
-  /** Master: true if enough replicas respond, but writes still wait for a member of an earlier list. */
-  readonly isBlocked?: true;
+  /** Identifies this process with its present data (see `Member`). Undefined while that data is not the shard's. */
+  readonly session?: string | undefined;
+  /** True once the AOF has failed or hung for the node timeout. */
+  readonly isDiskFailing?: true;
 }
 
 export const NOTHING_REPLICATED: ReplicationFacts = {
@@ -91,24 +79,6 @@ export const NOTHING_REPLICATED: ReplicationFacts = {
   masterLastSeenAtMs: 0,
   writesPaused: false,
 };
-
-/**
- * The cluster-write-acks state that was last announced in the replication stream (see
- * replication/in-sync-replicas.ts).
- */
-export interface AckedWrites {
-  /** Replication id that the offsets refer to. */
-  readonly replId: string;
-  /** The configEpoch of the master that wrote this state to the stream. */
-  readonly epoch: number;
-  /** Number of in-sync replicas that must have a write before the master confirms it to the client. */
-  readonly requiredAcks: number;
-  readonly inSyncReplicas: readonly NodeId[];
-  /** True if the list names this very process. */
-  readonly isInSync: boolean;
-  /** True if this node still has every write that it has acknowledged, as a replica or as a master. */
-  readonly isComplete: boolean;
-}
 
 export type MessageCounts = Map<BodyType, number>;
 
@@ -200,35 +170,11 @@ export class PersistedState {
   readonly replacedTargets = new Set<NodeId>();
   election: Election = { phase: "idle" };
   manual: ManualFailover = { phase: "idle" };
-  /** When the siblings were last asked for their status; 0 = not asked. */
-  askedSiblingsAtMs = 0;
-  fence: Fence | undefined = undefined;
-  /**
-   * Set while a restarted master collects its replicas' statuses before it serves (see
-   * failover/restart.ts and failover/write-acks/recovery.ts).
-   */
-  recovery: ReplicaStatuses | undefined = undefined;
-  /**
-   * The reports of the replicas that have requested a sync. Set while this master cannot rule out that another node
-   * was elected without its knowledge (see failover/write-acks/rivals.ts).
-   */
-  rivalReports: Map<NodeId, KnownEpochs> | undefined = undefined;
-  /**
-   * The greatest configEpoch of the masters that this node has been or has replicated before its current master.
-   * It is 0 once this node has synced with that master (see failover/write-acks/rivals.ts).
-   */
-  formerMasterEpoch = 0;
-  /**
-   * Identifies the period since which the AOF has been synced for every write, across restarts. An AOF that names
-   * this ID has every write that this node has acknowledged. Undefined unless `options.syncsAckedWrites` is set.
-   */
-  durabilityId: string | undefined = undefined;
-  /** True once this replica's link to its current master has been up. Until then, it has no write of that master. */
-  hasSyncedWithMaster = false;
-  /** True until a node that this process has created replicates data. A restarted node cannot be sure of that. */
-  hasNeverReplicated = false;
-  /** True while this replica still has the data with which it was the predecessor of its master. */
-  isPredecessor = false;
+  /** The in-sync protocol (failover/in-sync/records.ts): what this node has saved about each shard, by shard ID. */
+  readonly shards = new Map<string, StoredShard>();
+  status: MasterStatus = SERVING;
+  campaign: Campaign | undefined = undefined;
+  term: Term | undefined = undefined;
 }
 
 /** Adds the volatile part, which a rollback leaves alone: observations, counters and timers. */
@@ -261,8 +207,6 @@ export class ClusterState extends PersistedState {
   isLoading = false;
   /** When this process last resumed after being suspended or blocked for longer than the node timeout. */
   resumedAtMs = -Infinity;
-  /** Set while this master must not serve, because a replica could still be elected in its place. */
-  reinstatement: Reinstatement | undefined;
   /**
    * Local Pub/Sub subscriptions are numbered in sequence. `lastSubscription` is the number of the latest one.
    * `knownSubscription` is the number of the latest one that all publishing peers know about.
@@ -275,10 +219,6 @@ export class ClusterState extends PersistedState {
    * list (see bus/pubsub.ts).
    */
   advertisedTicksLeft = 0;
-  /** The replication status reported by each sibling replica (see failover/write-acks/eligibility.ts). */
-  readonly siblingStatuses: ReplicaStatuses = new Map();
-  /** Replies to status requests sent before this time are ignored. */
-  siblingStatusesSinceMs = 0;
   replication = NOTHING_REPLICATED;
   myself: ClusterNode;
 
@@ -311,6 +251,10 @@ export class ClusterState extends PersistedState {
     this.replacedBy.delete(node.id);
     this.postponedDemotions.delete(node.id);
     this.replacedTargets.delete(node.id);
+    for (const { record } of this.shards.values()) {
+      const ids = [record.master, ...record.list.map(({ id }) => id)];
+      if (ids.includes(node.id) && !ids.some((id) => this.nodes.has(id))) this.shards.delete(record.shardId);
+    }
     this.expectedPeers.delete(node.id);
     this.expectedPeers.delete(addressKey(node));
     for (const other of this.nodes.values()) {
@@ -364,15 +308,11 @@ export class ClusterState extends PersistedState {
     return masterId !== null && masterId === (this.myself.masterId ?? this.myself.id);
   }
 
-  /**
-   * Returns true if the node may be a replica of this node. That is the case if the node is known to
-   * replicate this node or an unknown master. It is also the case if the node's master has no slots, because
-   * this node may have replaced that master.
-   */
-  isPossibleCandidate(node: ClusterNode): boolean {
-    if (!isReplica(node)) return false;
-    const master = this.masterOf(node);
-    return master === undefined || master === this.myself || master.slotCount === 0;
+  /** Makes this master the first node of a new shard, which has no record. */
+  leaveShardId(): void {
+    this.myself.shardId = this.randomId();
+    this.campaign = this.term = undefined;
+    if (this.status.kind !== "yielding") this.status = SERVING;
   }
 
   /**
@@ -551,11 +491,15 @@ export const isRedisServer = ({ links }: ClusterState, { link, inbound }: Cluste
  * requests/ownership-transfer.ts). Otherwise the promoted replica and the migration's target could both
  * claim those slots.
  */
-export function isOffsetFinal({ myself, manual, replication, slots }: Readonly<ClusterState>): boolean {
+export function isOffsetFinal({ replication, slots, status }: Readonly<ClusterState>): boolean {
   return (
-    isMaster(myself) && manual.phase === "yielding" && replication.writesPaused && slots.leaving.size === 0
+    status.kind === "yielding" && status.isListed && replication.writesPaused && slots.leaving.size === 0
   );
 }
+
+/** Returns true during a manual failover, on its master and on its replica. */
+export const isFailingOver = ({ manual, status }: Readonly<ClusterState>): boolean =>
+  manual.phase !== "idle" || status.kind === "yielding";
 
 /** The ID of a shard whose first master has this ID. */
 export const defaultShardId = (id: NodeId): string => id.split("").toReversed().join("");

@@ -6,7 +6,8 @@
 // A "tick" is the timer event that occurs every 100 ms. A "link" is one cluster bus connection. A
 // "checkpoint" is a copy of the state, to which the step is rolled back if nodes.conf cannot be saved.
 import { removeSlot } from "../base/slot-bitmap.ts";
-import type { Body, BusMessage, Header, LinkId } from "./bus/message.ts";
+import type { Body, BusMessage, Header, LinkId, NodeId } from "./bus/message.ts";
+import { encodeOwnMessage, type OwnMessage } from "./bus/own-messages.ts";
 import { takeCheckpoint, takeSlotCheckpoint } from "./checkpoint.ts";
 import type { ClusterEffect, LogLevel } from "./events.ts";
 import type { ClusterNode } from "./node.ts";
@@ -44,6 +45,15 @@ interface Rollback {
  */
 export const UNSOLICITED_PONGS_PER_TICK = 256;
 
+export interface Neighbours {
+  /** The sorted IDs of the masters with slots, except the foreign ones. */
+  readonly voters: readonly NodeId[];
+  /** The number of all masters with slots. */
+  readonly masterCount: number;
+  /** The other nodes of this node's shard. */
+  readonly shardPeers: readonly ClusterNode[];
+}
+
 export type HeaderOptions = Partial<Pick<Header, "forceAck">>;
 
 export class StepContext {
@@ -64,6 +74,8 @@ export class StepContext {
   replicationTarget: string | undefined;
   /** Cached list of the PFAIL nodes to include in gossip; undefined = must be recomputed. */
   suspects: readonly ClusterNode[] | undefined;
+  /** Cached by failover/in-sync/voter-sets.ts, like `suspects`. */
+  neighbours: Neighbours | undefined;
   /** Set once the current step has taken a checkpoint. */
   rollback: Rollback | undefined;
   /**
@@ -148,13 +160,20 @@ export class StepContext {
 
   /** Records that a node's slots, role or flags changed. */
   markTopologyChanged(): void {
-    this.suspects = undefined;
+    this.suspects = this.neighbours = undefined;
     this.pending.health = true;
     this.pending.routes = true;
   }
 
   send(link: LinkId, body: Body, headerOptions: HeaderOptions = {}): void {
     this.sendMessage(link, { header: this.header(headerOptions), body });
+  }
+
+  /** Sends one of slotmesh's own messages. Returns false if the node is unknown or its link is down. */
+  sendTo(node: ClusterNode | undefined, message: OwnMessage): boolean {
+    if (node?.link === undefined || !node.linkUp) return false;
+    this.send(node.link, encodeOwnMessage(message));
+    return true;
   }
 
   sendMessage(link: LinkId, message: BusMessage): void {

@@ -1,7 +1,6 @@
 // The cluster's periodic work, like Redis's clusterCron. Each run is called a tick, and there are ten per
 // second. A tick reconnects links (cluster bus connections), sends PINGs and detects timeouts. `step` is the
 // context of the event being handled (see step-context.ts).
-import { driveAbort } from "./failover-abort.ts";
 import { needsFreshOffset } from "./failover/election-delay.ts";
 import { suspectIfSilent } from "./failure.ts";
 import { sendDelayedFails } from "./gossip/fail-broadcast.ts";
@@ -9,13 +8,18 @@ import { repeatMeet, checkHandshake } from "./gossip/handshake.ts";
 import { hasNews, ping, sendNews } from "./gossip/heartbeats.ts";
 import { resolveHostnames } from "./gossip/hostnames.ts";
 import { settleProbes } from "./gossip/probes.ts";
-import { recover } from "./failover/write-acks/recovery.ts";
-import { unblockShard } from "./failover/write-acks/unblocking.ts";
-import { pollCandidates } from "./failover/write-acks/fencing.ts";
+import { driveList } from "./failover/in-sync/list-changes.ts";
 import { connectOrWait, openLink } from "./links.ts";
 import { deleteLostKeys } from "./lost-slots.ts";
 import { driveManual, pingSuccessor } from "./failover/manual-failover.ts";
-import { hasNoAddress, isInHandshake, isReplica, isSuspectedOrFailed, type ClusterNode } from "./node.ts";
+import {
+  hasFailed,
+  hasNoAddress,
+  isInHandshake,
+  isReplica,
+  isSuspectedOrFailed,
+  type ClusterNode,
+} from "./node.ts";
 import { expireLeases } from "./bus/pubsub.ts";
 import { moveToOrphan } from "./failover/replica-migration.ts";
 import { replicateFromMaster } from "./roles.ts";
@@ -27,7 +31,6 @@ import { advanceAddressCheck } from "./address-check.ts";
 const SILENCE_MIN_MS = 10_000;
 /** Work that scans all nodes and is not urgent runs once per second. */
 const TICKS_PER_SECOND = 10;
-const RECOVERY_LOG_TICKS = 100;
 /** Once per second, this many nodes are sampled and the one with the oldest PONG is pinged. */
 const PING_CANDIDATES = 5;
 
@@ -40,16 +43,20 @@ export function tick(step: StepContext, tickNumber: number): void {
   if (step.state.isLoading) return;
   pingSuccessor(step);
   driveManual(step);
-  driveAbort(step);
-  pollCandidates(step);
-  recover(step, tickNumber % RECOVERY_LOG_TICKS === 0);
+  driveList(step);
   if (isReplica(step.state.myself)) {
     replicateFromGrandmaster(step);
     replicateFromMaster(step);
+    pingReturnedMaster(step);
   }
   if (isSecondOver) moveToOrphan(step);
-  if (isSecondOver) unblockShard(step);
   deleteLostKeys(step);
+}
+
+/** Only a reply clears the FAIL flag. */
+function pingReturnedMaster(step: StepContext): void {
+  const master = step.state.masterOf(step.state.myself);
+  if (master?.release === "current" && hasFailed(master) && master.pingSentAtMs === 0) ping(step, master);
 }
 
 /**

@@ -87,6 +87,7 @@ const EMPTY_MEANS_DEFAULT: ReadonlySet<Name> = new Set<Name>([
 
 export const NO_TLS_PORT = "tls-cluster requires tls-port";
 export const ACKS_WITHOUT_CLUSTER = "cluster-write-acks requires cluster-enabled yes";
+export const ACKS_WITH_ASYNC = "cluster-write-acks waits for replicas, so it requires async-replication no";
 export const BUCKET_NOT_SINGLE =
   "bucket: only a single server that is not a replica can have a bucket, with slotmesh server or openServer. For a cluster, use slotmesh backup with an s3:// URL";
 
@@ -367,6 +368,7 @@ export class Config implements Configuration {
       return this.isClusterByDefault ? withClusterModeHint(reason) : reason;
     }
     if (this.number("cluster-write-acks") > 0 && !this.flag("cluster-enabled")) return ACKS_WITHOUT_CLUSTER;
+    if (this.number("cluster-write-acks") > 0 && this.flag("async-replication")) return ACKS_WITH_ASYNC;
     // Some clients continue in database 0 after a failed SELECT, and would overwrite its keys.
     if (this.mode === "standalone" && this.#setting("databases").ignored !== undefined)
       return `databases ${this.configuredText("databases")}: a node has at most ${this.text("databases")} databases. Lower the value if no client selects a higher one`;

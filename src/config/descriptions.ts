@@ -250,7 +250,8 @@ export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
   "cluster-bus-secret":
     "shared secret that authenticates cluster bus connections; give two values to rotate it",
   "auto-failover-on-shutdown": "fail over to a replica before a master shuts down",
-  "cluster-write-acks": "number of replicas that must acknowledge a write before the client gets its reply",
+  "cluster-write-acks": "refuse writes while the in-sync list has fewer replicas",
+  "async-replication": "in a cluster, reply without waiting for replicas; a failover can then lose writes",
   "cluster-replica-no-failover": "prevent this replica from starting an automatic failover",
   "cluster-allow-reads-when-down": "serve reads while the cluster is down",
   "cluster-allow-pubsubshard-when-down": "serve sharded Pub/Sub while the cluster is down",

@@ -363,10 +363,10 @@ const cluster = {
   ),
   /** From Valkey 9. */
   "auto-failover-on-shutdown": no(),
-  /**
-   * slotmesh only: replicas that must acknowledge a write before the reply, so that it survives a failover.
-   */
+  /** slotmesh only: the least number of replicas in a shard's in-sync list. */
   "cluster-write-acks": count(0, 0, 100),
+  /** slotmesh only: replies do not wait for replicas, as in Redis. */
+  "async-replication": no(),
   "cluster-replica-no-failover": no(alias("cluster-slave-no-failover")),
   "cluster-allow-reads-when-down": no(),
   "cluster-allow-pubsubshard-when-down": yes(),

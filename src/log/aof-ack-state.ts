@@ -1,10 +1,10 @@
-// The AOF annotations with which a node that uses cluster-write-acks can take part in elections after a restart:
+// The AOF annotations with a cluster node's position, which the nodes of a shard compare after a restart:
 //
-//   #ACKS:text      the last list of in-sync replicas (see replication/ack-text.ts); empty if none
+//   #ACKS:text      the shard and the epoch (see position.ts); empty if none
 //   #ACKED:offset   the replication offset that the preceding commands reach
 //
-// Both are in the same file as the commands, so they never describe data that a crash has lost. Unlike the count of
-// aof-position.ts, the offset is exact or too low. A node acknowledges a write only after the offset that follows it.
+// Both are in the same file as the commands, so they never describe data that a crash has lost. The
+// offset is exact or too low. A node acknowledges a write only after the offset that follows it.
 import { bytesOf } from "../base/byte-text.ts";
 import { joinBytes } from "../base/copies.ts";
 import { encodeRequest } from "../resp/encode.ts";
@@ -15,9 +15,6 @@ export interface AckState {
   /** The control records of unfinished slot exports. A new file repeats them, because a promoted node needs them. */
   readonly exports?: { readonly controlRecords: readonly string[] };
 }
-
-/** Redis rejects an annotation of more than 1024 bytes. */
-export const MAX_ACK_TEXT_BYTES = 1000;
 
 /** @param previous the last state in the same file, whose lines are not repeated */
 export function ackStateLines(

@@ -1,10 +1,7 @@
-// The AOF annotation `#REPL:replId:offset`, with which a cluster master that has crashed can compare its files with
-// its replicas. It gives the replication offset at the end of its own line. A command has the same length in the
-// AOF and in the replication stream, so the commands after the annotation continue the count. The master writes another
-// annotation only when that count is wrong, as after a PING to the replicas.
-//
-// After a torn write, the count can be off by a few bytes, so it must not be used for a partial resync.
-import { bytesOf } from "../base/byte-text.ts";
+// The AOF annotation `#REPL:replId:offset` of formats up to 7, which gives a master's replication offset at the end of
+// its own line. A command has the same length in the AOF and in the replication stream, so the commands after the
+// annotation continue the count. After a torn write, the count can be off by a few bytes, so it must not be used for a
+// partial resync.
 
 /** A place in a replication history. */
 export interface StreamPosition {
@@ -12,9 +9,6 @@ export interface StreamPosition {
   /** The number of bytes before this point, as in `master_repl_offset`. */
   readonly offset: number;
 }
-
-export const positionLine = ({ replId, offset }: StreamPosition): Uint8Array =>
-  bytesOf(`#REPL:${replId}:${offset}\r\n`);
 
 /**
  * Excludes another annotation from the count. A replica writes no positions, so its timestamps would add up.

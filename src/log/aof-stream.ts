@@ -2,7 +2,6 @@
 // `aof-timestamp-enabled`, an annotation such as `#TS:1797841369` precedes the first record of each second.
 import { type AckState, ackStateLines } from "./aof-ack-state.ts";
 import { checksumLine, type Crc32, NO_CHECKSUM_LINE } from "./aof-checksum.ts";
-import { positionLine, skipAnnotation, type StreamPosition } from "./aof-position.ts";
 import type { LogRecord } from "./mutation-log.ts";
 import { RecordStream } from "./record-stream.ts";
 import type { LogReader } from "./shared-bytes.ts";
@@ -24,8 +23,6 @@ export class AofStream extends RecordStream {
   onAppend: () => void = () => {};
   /** Called after `stop`, which closes all readers. */
   onStop: () => void = () => {};
-  /** Returns the replication position of the last record, or undefined if the file needs none. */
-  currentPosition: () => StreamPosition | undefined = () => undefined;
   /** Returns the state that describes the records so far, or undefined if it is not known now. */
   currentAckState: () => AckState | undefined = () => undefined;
   /** The last state in the AOF's files. */
@@ -34,8 +31,6 @@ export class AofStream extends RecordStream {
   #annotatedTo = 0;
   #isAckStateInFile = false;
   #isUnloggedLineInFile = false;
-  /** The position of this stream's byte 0, according to the file's last annotation. */
-  #origin: StreamPosition | undefined;
   #file: LogReader | undefined;
   /** The offset after the last `#CRC:` line. Undefined before the first since `begin`. */
   #batchStart: number | undefined;
@@ -70,21 +65,10 @@ export class AofStream extends RecordStream {
     this.#file ??= this.open("append-only file");
     this.forgetDatabase();
     this.#stampedSecond = 0; // `restore --until` needs a time for the first record of each file
-    this.#origin = this.#batchStart = undefined;
+    this.#batchStart = undefined;
     this.#isAckStateInFile = this.#isUnloggedLineInFile = false;
     this.markPosition(); // a rewrite deletes the earlier annotations
     if (this.length > 0) this.onAppend();
-  }
-
-  /** Appends the replication position, unless it follows from the last one (see aof-position.ts). */
-  markPosition(): void {
-    this.#markAckState();
-    const position = this.currentPosition();
-    if (position === undefined) return;
-    const { replId, offset } = position;
-    if (replId === this.#origin?.replId && offset === this.#origin.offset + this.end) return;
-    this.write(positionLine(position));
-    this.#origin = { replId, offset: offset - this.end };
   }
 
   /** Appends the checksum of the unwritten bytes that have none (see aof-checksum.ts). */
@@ -97,7 +81,7 @@ export class AofStream extends RecordStream {
   #appendChecksum({ position }: LogReader): void {
     const { end } = this;
     const start = this.#batchStart ?? -1; // before `position` if the writer has discarded a part of the batch
-    this.#annotate(start < position ? NO_CHECKSUM_LINE : checksumLine(this.#crcFrom(start)));
+    this.write(start < position ? NO_CHECKSUM_LINE : checksumLine(this.#crcFrom(start)));
     this.#batchStart = this.end;
     if (this.#annotatedTo === end) this.#annotatedTo = this.end; // a checksum is no record
   }
@@ -113,11 +97,15 @@ export class AofStream extends RecordStream {
     return crc;
   }
 
-  /** Appends the state now if its text has changed, or if records were appended since the last call. */
-  annotateAckState(): void {
+  /**
+   * Appends the state now if its text has changed, or if records were appended since the last call.
+   * @param isForced true to append a changed offset in any case
+   */
+  annotateAckState(isForced = false): void {
     if (this.#file === undefined) return;
-    if (this.end === this.#annotatedTo && this.currentAckState()?.text === this.ackState?.text) return;
-    this.#markAckState();
+    if (!isForced && this.end === this.#annotatedTo && this.currentAckState()?.text === this.ackState?.text)
+      return;
+    this.markPosition();
     this.#annotatedTo = this.end;
     if (this.length > 0) this.onAppend();
   }
@@ -126,22 +114,18 @@ export class AofStream extends RecordStream {
   onUnloggedWrite(): void {
     if (this.#file === undefined || this.#isUnloggedLineInFile) return;
     this.#isUnloggedLineInFile = true;
-    this.#annotate(encoder.encode(UNLOGGED_LINE));
+    this.write(encoder.encode(UNLOGGED_LINE));
     this.onAppend();
   }
 
-  #markAckState(): void {
+  /** Appends the node's position, if it has changed (see aof-ack-state.ts). */
+  markPosition(): void {
     const state = this.currentAckState();
     if (state === undefined || (state.text === "" && (this.ackState?.text ?? "") === "")) return;
     const lines = ackStateLines(state, this.#isAckStateInFile ? this.ackState : undefined);
     this.ackState = state;
     this.#isAckStateInFile = true;
-    this.#annotate(lines);
-  }
-
-  #annotate(lines: Uint8Array): void {
     this.write(lines);
-    this.#origin &&= skipAnnotation(this.#origin, lines.length);
   }
 
   /** Stops buffering and discards the buffered records. */
@@ -189,6 +173,6 @@ export class AofStream extends RecordStream {
     const second = Math.floor(this.nowMs() / 1000);
     if (second <= this.#stampedSecond) return;
     this.#stampedSecond = second;
-    this.#annotate(timestampLine(second));
+    this.write(timestampLine(second));
   }
 }

@@ -19,7 +19,7 @@ export interface ReplicaContext {
   readonly user: Part | undefined;
   readonly password: Part | undefined;
   /**
-   * This replica's node ID and per-process session ID, as `id/session` (see in-sync-replicas.ts). The master
+   * This replica's node ID and session, as `id/session` (see member-capabilities.ts). The master
    * needs them to count this replica's acknowledgements. Undefined outside cluster mode.
    */
   readonly member: string | undefined;
@@ -30,19 +30,16 @@ export interface ReplicaContext {
   readonly masterId: string | undefined;
   /** True if this replica asks for a challenge, to prove its passwords (server/replication/replica-proofs.ts). */
   readonly needsProof?: boolean;
-  /** With `cluster-write-acks`, the text of EPOCHS_CAPABILITY. */
-  readonly epochs?: string | undefined;
+  /** The text of STAMP_CAPABILITY. */
+  readonly stamp?: string | undefined;
   /** True if this replica has data, and the cluster bus does not confirm that the master still has its address. */
   readonly isMasterUnidentified?: boolean;
   /** The highest pinned database, with `cluster-pinned-databases`. */
   readonly pinnedDatabases?: number | undefined;
   /** Undefined outside cluster mode, and while this replica does not read from its link. */
   readonly masterHeartbeat?: PeerHeartbeat | undefined;
-  /**
-   * True while this replica must send no acknowledgements. For example, another replica of the same master is
-   * about to be promoted, and would lose any further write that this replica acknowledged.
-   */
-  readonly isFenced: boolean;
+  /** True while this replica must send no acknowledgements: its AOF lacks the data, or its master has been replaced. */
+  readonly suppressesAcks: boolean;
   /**
    * True while this server hands its master role to one of its replicas (the target) with the FAILOVER
    * command. This server connects to the target like a replica and sends `PSYNC … FAILOVER`, which promotes

@@ -9,8 +9,8 @@ import { invariant, stepChecks } from "../base/invariant.ts";
 import { TOO_OLD } from "../base/protocol-level.ts";
 import { encodeRequest, type Part } from "../resp/encode.ts";
 import { PSYNC_FAILOVER_TO_MASTER } from "../resp/errors.ts";
-import { EPOCHS_CAPABILITY, MASTER_CAPABILITY, MEMBER_CAPABILITY } from "./in-sync-replicas.ts";
 import { LinkSilence } from "./link-silence.ts";
+import { MASTER_CAPABILITY, MEMBER_CAPABILITY, STAMP_CAPABILITY } from "./member-capabilities.ts";
 import { hasLevel, isMasterTooOld, PROBED_OPTIONS } from "./peer-level.ts";
 import { PayloadReader } from "./payload.ts";
 import { parsePsyncReply } from "./psync.ts";
@@ -339,7 +339,7 @@ export class ReplicaMachine {
     // A master whose disk fails still serves replicas, and needs one to take over.
     const alive = line.startsWith("+") || /^-(NOAUTH|NOPERM|MISCONF|ERR operation not permitted)/.test(line);
     if (!alive) return this.#fail(`Error reply to PING from master: ${line}`, "warning");
-    const { user, password, port, announceIp, member, masterId, epochs, pinnedDatabases } = this.context;
+    const { user, password, port, announceIp, member, masterId, stamp, pinnedDatabases } = this.context;
     const pendingReplies: string[] = [];
     const ask = (name: string, ...parts: Part[]): void => {
       pendingReplies.push(name);
@@ -351,7 +351,7 @@ export class ReplicaMachine {
     const own = [
       ...(member === undefined ? [] : ["capa", MEMBER_CAPABILITY + member]),
       ...(masterId === undefined ? [] : ["capa", MASTER_CAPABILITY + masterId]),
-      ...(epochs === undefined ? [] : ["capa", EPOCHS_CAPABILITY + epochs]),
+      ...(stamp === undefined ? [] : ["capa", STAMP_CAPABILITY + stamp]),
       ...(pinnedDatabases === undefined
         ? []
         : ["capa", PINNED_CAPABILITY + pinnedDatabases, "capa", DATABASE_INDEXES_CAPABILITY]),
@@ -476,14 +476,14 @@ export class ReplicaMachine {
     this.#retryMs = RETRY_FIRST_MS;
     // Acknowledge immediately: after a diskless sync, the master starts the stream only when it receives an
     // ACK. A replica that must not acknowledge needs the stream too, to catch up for a manual failover.
-    if (this.context.isFenced) this.#send("REPLCONF", "ACK", 0);
+    if (this.context.suppressesAcks) this.#send("REPLCONF", "ACK", 0);
     else this.#acknowledge();
   }
 
   #acknowledge(): void {
     this.#ackAtMs = this.#nowMs;
-    const { offset, syncedOffset, importWork, isFenced } = this.context;
-    if (isFenced) {
+    const { offset, syncedOffset, importWork, suppressesAcks } = this.context;
+    if (suppressesAcks) {
       this.#effects.push({ type: "send", bytes: Uint8Array.of(LF) }); // keepalive
       return;
     }

@@ -2,7 +2,7 @@
 // combination of faults.
 import { hasSlot, slotRanges, slotsIn } from "../../src/base/slot-bitmap.ts";
 import type { BusMessage, NodeId } from "../../src/cluster/bus/message.ts";
-import { isSlotmeshMessage, KINDS } from "../../src/cluster/bus/own-messages.ts";
+import { decodeOwnMessage } from "../../src/cluster/bus/own-messages.ts";
 import { mayBeReplaced } from "../../src/cluster/claims.ts";
 import { isReplica } from "../../src/cluster/node.ts";
 import { parseNodesConf } from "../../src/cluster/nodes-conf.ts";
@@ -17,10 +17,11 @@ import type { WorldContext } from "./world-context.ts";
  */
 function voteIn({ header, body }: BusMessage): "other" | "self" | undefined {
   if (body.type === "authAck") return "other";
-  if (body.type !== "module" || !isSlotmeshMessage(body)) return undefined;
-  if (body.kind === KINDS.grant) return "other";
+  const message = body.type === "module" ? decodeOwnMessage(body) : undefined;
+  if (typeof message !== "object") return undefined;
+  if (message.type === "grant") return "other";
   const hasVote = header.master === null && header.slots.some((byte) => byte !== 0);
-  return body.kind === KINDS.reserve && hasVote ? "self" : undefined;
+  return message.type === "reserve" && hasVote ? "self" : undefined;
 }
 
 /** Returns a write request for one existing key of the slot. */

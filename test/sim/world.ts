@@ -475,8 +475,7 @@ export class World implements WorldContext {
       case "resolve":
         return this.feed(node, { type: "resolved", name: effect.name, ips: [] });
       case "disownSlotKeys":
-      case "fenceAcks":
-      case "awaitListReceipt":
+      case "listChanged":
       case "handoverStarted":
       case "handoverReady":
       case "handoverEnded":

@@ -1,10 +1,9 @@
 // The candidate's side of a failover election. A replica of a failed master waits for its turn
 // (election-delay.ts), requests votes under a new epoch from the masters that own slots (voting.ts), and wins
-// with a majority. It then claims its master's slots. If two nodes claim a slot, the greater configEpoch wins.
+// with a majority and the promises of in-sync/campaign.ts. It then claims its master's slots. If two nodes claim a slot, the greater configEpoch wins.
 import { forEachSlot } from "../../base/slot-bitmap.ts";
 import { PINNED_SLOTS } from "../../engine/pinned-slots.ts";
 import type { Header, NodeId } from "../bus/message.ts";
-import { ASK_EVERY_MS, formatInSyncList, sendToPeer } from "./write-acks/messages.ts";
 import { broadcastPong } from "../gossip/heartbeats.ts";
 import { endHandover } from "../handover.ts";
 import { hasFailed, isReplica, type ClusterNode } from "../node.ts";
@@ -15,10 +14,20 @@ import { settleAfterPromotion } from "../stale-keys.ts";
 import { type ClusterState, isRedisServer } from "../state.ts";
 import type { StepContext } from "../step-context.ts";
 import { electionDelayMs, mastersAhead, retryDelayMs } from "./election-delay.ts";
-import { isVoter, votesNeeded, votersOf, canStillWin, backoffMs, distinctEpoch } from "./majority.ts";
+import { hasWon, mustRetry, requestPromises, startCampaign } from "./in-sync/campaign.ts";
+import { beginTerm, overrideRecord } from "./in-sync/list-changes.ts";
+import { compareStamps, isElectable, lists, NO_STAMP, ownRecord } from "./in-sync/records.ts";
+import {
+  ASK_EVERY_MS,
+  isVoter,
+  votesNeeded,
+  votersOf,
+  canStillWin,
+  backoffMs,
+  distinctEpoch,
+} from "./majority.ts";
 import { endManual, hasAllData, mayElectManually } from "./manual-failover.ts";
 import { hasRecentData } from "./validity.ts";
-import { findQuorums, missingWritesReason, withdraw } from "./write-acks/eligibility.ts";
 
 /**
  * Advances this replica's election. Called after every event, because any event may allow the election to
@@ -30,12 +39,11 @@ export function driveElection(step: StepContext): void {
   const master = isReplica(myself) ? state.masterOf(myself) : undefined;
   const manual = mayElectManually(state);
   if (master === undefined || master.slotCount === 0 || !(manual || hasFailed(master))) {
-    withdraw(step);
     state.election = { phase: "idle" };
     return;
   }
   const { election } = state;
-  const reason = reasonNotToRun(step, manual);
+  const reason = reasonNotToRun(step, master, manual);
   if (reason !== undefined) {
     const isNewReason = election.phase !== "idle" || election.reason !== reason;
     if (isNewReason) step.log("warning", `Currently unable to failover: ${reason}.`);
@@ -58,7 +66,11 @@ export function driveElection(step: StepContext): void {
       return requestVotesWhenDue(step, master, isNext ? step.nowMs : election.sinceMs, manual);
     }
     case "voting":
-      // Retry in a new epoch in any of three cases:
+      if (election.votes.size >= votesNeeded(step) && step.nowMs <= election.endAtMs && hasWon(state))
+        return win(step, master, election.epoch);
+      requestPromises(step);
+      // Retry in a new epoch in any of four cases:
+      // - A voter has promised this epoch to another node.
       // - The master has imported slots meanwhile, and its configEpoch has reached the election's epoch. A
       //   claim in this epoch would no longer beat the master's claim.
       // - The vote was split, and the retry that `handleElectionDenied` scheduled is due.
@@ -66,6 +78,7 @@ export function driveElection(step: StepContext): void {
       if (
         master.configEpoch >= election.epoch ||
         step.nowMs >= election.retryAtMs ||
+        mustRetry(step) ||
         (isPlanned(step, master) && hasNewVoter(step, election.voters))
       ) {
         requestVotes(step, master);
@@ -82,8 +95,6 @@ export function driveElection(step: StepContext): void {
         election.retryAtMs === Infinity && // this epoch can still be won
         step.nowMs < election.endAtMs - ASK_EVERY_MS // do not ask just before the deadline: a late vote does not count, but the voter would still deny this replica's siblings afterwards
       ) {
-        // The replies may have expired, or a voter may have corrected the master's configEpoch.
-        if (findQuorums(step, master) === undefined) return;
         state.election = { ...election, askedAtMs: step.nowMs };
         askVoters(
           step,
@@ -127,27 +138,31 @@ function isTaken({ nodes }: ClusterState, epoch: number): boolean {
   return false;
 }
 
-/**
- * Returns the reason why this replica must not start an election, or undefined if it may. The possible
- * reasons are:
- * 1. The replica cannot save a new epoch.
- * 2. cluster-write-acks is enabled, and the replica has no position to compare with the other nodes.
- *    This check is skipped if the replica has caught up with its master in a manual failover.
- * 3. The replica is configured not to fail over (automatic failover only).
- * 4. The replica's data is too old: the link to the master was down for too long before the failure, or was
- *    never up (automatic failover only). With cluster-write-acks, a quorum decides that instead.
- */
-function reasonNotToRun(step: StepContext, manual: boolean): string | undefined {
-  const { options, replication, saveError } = step.state;
-  const dataLossRisk = hasAllData(step.state) ? undefined : missingWritesReason(step);
-  if (saveError !== undefined || !hasNextEpoch(step.state.currentEpoch))
+/** Returns the reason why this replica must not run for election, or undefined if it may. */
+function reasonNotToRun(step: StepContext, master: ClusterNode, manual: boolean): string | undefined {
+  const { state } = step;
+  const { options, saveError } = state;
+  if (saveError !== undefined || !hasNextEpoch(state.currentEpoch))
     return "a new epoch cannot be saved to the cluster configuration file";
-  if (dataLossRisk !== undefined) return dataLossRisk;
-  if (manual) return undefined;
-  if (options.noFailover) return "cluster-replica-no-failover is enabled";
-  if (replication.acked !== undefined) return undefined;
-  if (options.validityFactor === 0 || hasRecentData(step, options.validityFactor)) return undefined;
+  if (options.noFailover && !manual) return "cluster-replica-no-failover is enabled";
+  const record = ownRecord(state);
+  // A master of this release sends each replica its record, so a replica without one is not listed.
+  if (record?.isBinding ?? (master.release === "current" && !options.isAsync))
+    return missingWritesReason(state);
+  if (manual || options.validityFactor === 0 || hasRecentData(step, options.validityFactor)) return undefined;
   return "Disconnected from master for longer than allowed by cluster-replica-validity-factor; restart the master, or accept losing its newer writes with slotmesh recover, which promotes the most current replica";
+}
+
+function missingWritesReason(state: ClusterState): string | undefined {
+  const { manual, myself, replication } = state;
+  const record = ownRecord(state);
+  if (replication.isLoadingFullSync === true) return "this replica is loading a full sync";
+  const nomination = manual.phase === "ready" ? manual.nomination : undefined;
+  const isNominated = nomination !== undefined && compareStamps(nomination, record ?? NO_STAMP) === 0;
+  if (isElectable(state) || isNominated) return undefined;
+  const cause = lists(record, myself.id) ? "has restarted" : "is not in the in-sync list";
+  const others = record?.list.map(({ id }) => id).filter((id) => id !== myself.id) ?? [myself.masterId];
+  return `this replica ${cause}, and may lack acknowledged writes. The shard waits for node ${others.join(" or node ")}. If that node is lost, accept losing its writes with slotmesh recover`;
 }
 
 function scheduleElection(step: StepContext, master: ClusterNode, manual: boolean): void {
@@ -166,13 +181,11 @@ function startDelay({ state, nowMs }: StepContext, master: ClusterNode): void {
 
 function requestVotesWhenDue(step: StepContext, master: ClusterNode, sinceMs: number, manual: boolean): void {
   if (votersOf(step).length < votesNeeded(step)) return; // too few reachable voters to win
-  if (findQuorums(step, master) === undefined) return; // with cluster-write-acks, the siblings report during the delay
   if (manual || step.nowMs - sinceMs >= electionDelayMs(step, master)) requestVotes(step, master);
 }
 
 function requestVotes(step: StepContext, master: ClusterNode): void {
   const { state, nowMs } = step;
-  if (findQuorums(step, master) === undefined) return;
   step.beginDurableChange();
   const isRetry = state.election.phase === "voting";
   state.currentEpoch = isRetry && isPlanned(step, master) ? distinctEpoch(step) : state.currentEpoch + 1;
@@ -191,9 +204,9 @@ function requestVotes(step: StepContext, master: ClusterNode): void {
     endAtMs,
     askedAtMs: nowMs,
     retryAtMs: Infinity,
-    usesListQuorum: false,
-    witnesses: undefined,
   };
+  startCampaign(step);
+  requestPromises(step);
   step.log("notice", `Starting a failover election for epoch ${state.currentEpoch}.`);
   const isMasterLast = isPlanned(step, master) && votesNeeded(step) > 1;
   askVoters(
@@ -218,21 +231,10 @@ function askMasterLast(step: StepContext, epoch: number): void {
 
 function askVoters(step: StepContext, master: ClusterNode, voters: readonly ClusterNode[]): void {
   const { state } = step;
-  const quorums = findQuorums(step, master);
-  if (quorums === undefined || state.election.phase !== "voting") return;
-  const { hasListQuorum, shard, missingCount, cleared, needsRevocation, witnesses } = quorums;
-  if (hasListQuorum) state.election = { ...state.election, usesListQuorum: true };
-  if (witnesses !== undefined) state.election = { ...state.election, witnesses };
-  for (const voter of voters) {
-    const { link } = voter;
-    // A redis-server would vote without revoking the list.
-    if (link === undefined || (needsRevocation === true && voter.dialect !== "slotmesh")) continue;
+  for (const { link } of voters) {
+    if (link === undefined) continue;
     // Send FAIL first on the same link, so that the voter knows of the failure before it sees the request.
     if (hasFailed(master)) step.send(link, { type: "fail", node: master.id });
-    if (state.options.writeAcks > 0 || state.replication.acked !== undefined)
-      sendToPeer(step, voter, "inSync", formatInSyncList(hasListQuorum ? undefined : cleared));
-    if (shard !== undefined)
-      sendToPeer(step, voter, "shardQuorum", `${missingCount} ${formatInSyncList(shard)}`);
     step.send(link, { type: "authRequest" }, { forceAck: mayElectManually(state) });
   }
 }
@@ -258,14 +260,15 @@ export function handleAuthAck(step: StepContext, sender: ClusterNode, header: He
   if (!isVoter(sender) || header.currentEpoch < election.epoch) return;
   election.votes.add(sender.id);
   if (election.votes.size === votesNeeded(step) - 1) askMasterLast(step, election.epoch);
-  if (election.votes.size < votesNeeded(step) || step.state.saveError !== undefined) return;
+}
+
+function win(step: StepContext, master: ClusterNode, epoch: number): void {
+  const record = ownRecord(step.state);
+  const hasItsData = record?.master === master.id && step.keyspace.dataPosition?.()?.epoch === record.epoch;
   step.beginDurableChange();
   step.log("notice", `Failover election won: I'm the new master.`);
-  takeOver(step, election.epoch);
-  // After a shard quorum, no replica can be elected under an earlier list.
-  if (!election.usesListQuorum) step.do({ type: "awaitListReceipt", nodes: election.witnesses ?? [] });
-  if (election.witnesses === undefined && step.state.replication.acked !== undefined)
-    step.state.rivalReports = new Map();
+  promote(step, master, epoch);
+  beginTerm(step, epoch, hasItsData ? master.id : undefined);
 }
 
 /**
@@ -293,22 +296,21 @@ export function handleElectionDenied(step: StepContext, sender: ClusterNode, epo
   state.election = { ...election, retryAtMs: step.nowMs + waitMs };
 }
 
-/**
- * Promotes this replica and takes over its master's slots.
- * @param configEpoch the epoch that this replica won in an election, or chose without a vote (CLUSTER
- * FAILOVER TAKEOVER)
- */
-export function takeOver(step: StepContext, configEpoch: number): void {
+/** Promotes this replica without an election, under the configEpoch that the caller has chosen. */
+export function takeOver(step: StepContext, master: ClusterNode): void {
+  step.beginDurableChange();
+  promote(step, master, step.state.myself.configEpoch);
+  overrideRecord(step);
+}
+
+/** Makes this replica a master with the slots of the old one. */
+function promote(step: StepContext, old: ClusterNode, configEpoch: number): void {
   const { state } = step;
   const { myself } = state;
-  const old = state.masterOf(myself);
-  if (old === undefined) return;
-  step.beginDurableChange();
   if (configEpoch > myself.configEpoch) myself.configEpoch = configEpoch;
   // This node replaces the old master as a voter, and the old master may already have voted in this epoch.
   // Mark the epoch as used, so that the shard does not vote in it twice.
   state.lastVoteEpoch = state.currentEpoch;
-  state.askedSiblingsAtMs = 0; // with cluster-write-acks, this prevents a later `withdraw` message, which would let the siblings acknowledge the old master's writes again
   const claimed = old.slots.slice();
   endHandover(step, PINNED_SLOTS, hasAllData(step.state));
   becomeMaster(step);

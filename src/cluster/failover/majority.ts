@@ -6,6 +6,8 @@ import { isMaster, type ClusterNode } from "../node.ts";
 import type { ClusterState } from "../state.ts";
 import type { StepContext } from "../step-context.ts";
 
+/** Retry interval for requests between nodes, which are lost if a link is down at either end. */
+export const ASK_EVERY_MS = 500;
 /** Maximum random delay before retrying in a new epoch after a split vote. */
 const MAX_BACKOFF_MS = 300;
 /** Returns true for a master that owns slots. Only these nodes vote. */

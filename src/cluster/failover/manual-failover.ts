@@ -1,24 +1,19 @@
 // Implements manual failover (CLUSTER FAILOVER). The replica sends an MFSTART message to its master. The
 // master pauses writes and reports its final replication offset. Once the replica has reached that offset, it
 // has all the data. The replica then holds a normal election, with a flag that makes the masters vote
-// although the replica's master has not failed. If the replica does not take over in time,
-// ../failover-abort.ts applies.
+// although the replica's master has not failed. If the replica does not take over in time, the master resumes.
+// That is safe even if the replica has won, because writes wait for it (in-sync/records.ts).
 //
 // A comment that starts with "Master:" or "Replica:" names the role in which the function runs.
-import type { Header, NodeId } from "../bus/message.ts";
+import type { Header } from "../bus/message.ts";
 import { ping } from "../gossip/heartbeats.ts";
 import { isMaster, isReplica, type ClusterNode } from "../node.ts";
 import { type ClusterState, isOffsetFinal } from "../state.ts";
-import type { ManualFailover } from "../state/failover.ts";
+import { SERVING, type Stamp } from "../state/in-sync.ts";
 import type { StepContext } from "../step-context.ts";
 import { PINNED_SLOTS } from "../../engine/pinned-slots.ts";
 import { endHandover, prepareHandover } from "../handover.ts";
-
-/**
- * Retry interval of MFSTART. The master ignores the request if it does not yet know the sender as its
- * replica, for example just after a role change.
- */
-const ASK_EVERY_MS = 500;
+import { ASK_EVERY_MS } from "./majority.ts";
 
 export function mayElectManually(state: ClusterState): boolean {
   const { manual, myself } = state;
@@ -26,16 +21,6 @@ export function mayElectManually(state: ClusterState): boolean {
     manual.phase === "ready" && (manual.masterEpoch ?? Infinity) >= (state.masterOf(myself)?.configEpoch ?? 0)
   );
 }
-
-/** Returns true for the phases of a master, in which its writes are paused. */
-export const pausesWrites = (
-  manual: ManualFailover,
-): manual is Extract<ManualFailover, { phase: "yielding" | "aborting" }> =>
-  manual.phase === "yielding" || manual.phase === "aborting";
-
-/** Master: returns the replicas for which writes are paused. */
-export const candidatesOf = ({ manual }: ClusterState): readonly NodeId[] =>
-  pausesWrites(manual) ? manual.candidates : [];
 
 /**
  * Returns true if a manual failover has established that this replica has all the data, and no full sync is
@@ -55,17 +40,15 @@ export function startManual(step: StepContext): void {
 
 /**
  * Replica: starts a failover without pausing the master.
- * @param inSyncReplicas set only if a restarted master asks this replica to take over (see
- * write-acks/recovery.ts). Lists the replicas that must be fenced. The master has confirmed that no node
- * has more data than this replica.
+ * @param nomination see `ManualFailover`
  */
-export function startForced(step: StepContext, inSyncReplicas?: readonly NodeId[]): void {
+export function startForced(step: StepContext, nomination?: Stamp): void {
   endManual(step);
   step.state.manual = {
     phase: "ready",
     endAtMs: step.nowMs + step.state.options.manualFailoverTimeoutMs,
-    hasAllData: inSyncReplicas !== undefined,
-    inSyncReplicas,
+    hasAllData: false,
+    nomination,
   };
 }
 
@@ -82,16 +65,14 @@ function askMaster(step: StepContext, endAtMs: number): void {
 export function handleManualStart(step: StepContext, sender: ClusterNode): void {
   const { state, nowMs } = step;
   if (!isMaster(state.myself) || state.masterOf(sender) !== state.myself || state.isLoading) return;
-  if (state.recovery !== undefined) return; // a recovering master may lack acknowledged writes
-  const { manual } = state;
+  const { status } = state;
+  if (status.kind === "recovering" || status.kind === "blocked") return;
   // Only a slotmesh replica repeats its request. Any other replica has restarted its own timeout.
-  const isKnown =
-    manual.phase === "yielding" && manual.replica === sender.id && sender.dialect === "slotmesh";
-  if (isKnown && manual.endAtMs - nowMs >= ASK_EVERY_MS / 2) return; // a repeated request
-  const candidates = [...new Set([...candidatesOf(state), sender.id])];
+  const isKnown = status.kind === "yielding" && status.to === sender.id && sender.dialect === "slotmesh";
+  if (isKnown && status.endAtMs - nowMs >= ASK_EVERY_MS / 2) return; // a repeated request
   const endAtMs = nowMs + state.options.manualFailoverTimeoutMs;
-  state.manual = { phase: "yielding", replica: sender.id, endAtMs, candidates };
-  step.saveSoon(); // a master with a failing disk must be able to yield
+  state.status = { kind: "yielding", to: sender.id, endAtMs, isListed: false };
+  step.do({ type: "listChanged" }); // a replica that is barred from failover may be listed now
   step.do({ type: "pauseWrites" });
   step.log("notice", `Manual failover requested by replica ${sender.id}.`);
 }
@@ -102,8 +83,8 @@ export function handleManualStart(step: StepContext, sender: ClusterNode): void 
  */
 export function pingSuccessor(step: StepContext): void {
   const { state } = step;
-  if (state.manual.phase !== "yielding" || !isOffsetFinal(state)) return;
-  const node = state.nodes.get(state.manual.replica);
+  if (state.status.kind !== "yielding" || !isOffsetFinal(state)) return;
+  const node = state.nodes.get(state.status.to);
   if (node !== undefined) ping(step, node);
 }
 
@@ -142,7 +123,10 @@ export function checkCaughtUp(step: StepContext): void {
   step.log("notice", "All master replication stream processed, manual failover can start.");
 }
 
-/** Called at every tick, and when a handover advances. Times out the failover, or sends MFSTART. */
+/**
+ * Called at every tick, and when a handover advances. Times out the failover, or repeats MFSTART, which a
+ * master ignores until it knows the sender as its replica.
+ */
 export function driveManual(step: StepContext): void {
   expireManual(step);
   const { manual } = step.state;
@@ -151,11 +135,12 @@ export function driveManual(step: StepContext): void {
 }
 
 function expireManual(step: StepContext): void {
-  const { manual } = step.state;
-  if (manual.phase === "idle" || manual.phase === "aborting" || step.nowMs <= manual.endAtMs) return;
+  const { manual, status } = step.state;
+  const { endAtMs = Infinity } = status.kind === "yielding" ? status : manual.phase === "idle" ? {} : manual;
+  if (step.nowMs <= endAtMs) return;
   step.log("warning", "Manual failover timed out.");
-  if (manual.phase === "yielding") abortElections(step);
-  else endManual(step);
+  if (status.kind === "yielding") step.state.handovers.outgoing.clear(); // a later transfer is not the prepared one
+  endManual(step);
 }
 
 /**
@@ -166,7 +151,7 @@ function expireManual(step: StepContext): void {
 export function ageManual(step: StepContext, stalledMs: number): void {
   const { state } = step;
   const { manual } = state;
-  if (manual.phase === "idle" || pausesWrites(manual)) return;
+  if (manual.phase === "idle") return;
   state.manual = { ...manual, endAtMs: manual.endAtMs - stalledMs };
   expireManual(step);
   if (!mayElectManually(state)) state.election = { phase: "idle" }; // discard the votes of the expired failover
@@ -175,44 +160,9 @@ export function ageManual(step: StepContext, stalledMs: number): void {
 /** Ends the manual failover, whatever its outcome. A master resumes writes. */
 export function endManual(step: StepContext): void {
   const { state } = step;
-  if (pausesWrites(state.manual)) {
+  if (state.status.kind === "yielding") {
+    state.status = SERVING;
     step.do({ type: "resumeWrites" });
-    step.saveSoon();
-    step.pending.health = true; // a fenced master must stop serving now
   } else if (state.manual.phase !== "idle") endHandover(step, PINNED_SLOTS, false);
   state.manual = { phase: "idle" };
-}
-
-// --- Aborting (see ../failover-abort.ts) ---
-
-/** Master: pauses writes until the given replicas, and those of a manual failover, can no longer replace it. */
-export function abortElections(step: StepContext, candidates: readonly NodeId[] = []): void {
-  const { state, nowMs } = step;
-  if (state.manual.phase === "idle") step.do({ type: "pauseWrites" });
-  const all = [...new Set([...candidatesOf(state), ...candidates])];
-  state.manual = { phase: "aborting", candidates: all, sinceMs: nowMs };
-  step.saveSoon();
-}
-
-/** Master: handles the status of a replica, which was requested at `askedAtMs`. */
-export function confirmAbort(step: StepContext, replica: ClusterNode, askedAtMs: number): void {
-  const { state } = step;
-  const { manual } = state;
-  if (manual.phase !== "aborting" || !(askedAtMs >= manual.sinceMs)) return;
-  const candidates = manual.candidates.filter((id) => id !== replica.id);
-  state.manual = { ...manual, candidates };
-  if (candidates.length === 0) resumeAfterAbort(step);
-}
-
-export function resumeAfterAbort(step: StepContext): void {
-  step.state.handovers.outgoing.clear(); // a later transfer of the pinned databases is not the prepared one
-  endManual(step);
-}
-
-/** Replica: gives up a failover that the master has agreed to. A request that is still unanswered stays valid. */
-export function handleAbort(step: StepContext, sender: ClusterNode): void {
-  const { manual, myself } = step.state;
-  if (myself.masterId !== sender.id || (manual.phase !== "catchingUp" && manual.phase !== "ready")) return;
-  step.log("warning", "Manual failover timed out.");
-  endManual(step);
 }

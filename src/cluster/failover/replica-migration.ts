@@ -5,6 +5,7 @@ import { hasFailed, isMaster, isReplica, isSuspectedOrFailed, type ClusterNode }
 import { becomeReplicaOf } from "../roles.ts";
 import { type ClusterState, isRedisServer } from "../state.ts";
 import type { StepContext } from "../step-context.ts";
+import { isElectable } from "./in-sync/records.ts";
 
 /** How long a master must be orphaned before a replica migrates to it. */
 const ORPHAN_DELAY_MS = 5000;
@@ -27,9 +28,10 @@ function domainRule(state: ClusterState, shards: Shards): DomainOf {
 /**
  * Migrates this replica to an orphaned master if all of these conditions hold:
  * 1. The cluster state is ok and cluster-allow-replica-migration is enabled.
- * 2. cluster-write-acks is 0. Otherwise the current master relies on this replica's data.
+ * 2. cluster-write-acks is 0. Otherwise the current master may need this replica to accept writes.
  * 3. The orphaned master has had no working replica for at least ORPHAN_DELAY_MS.
  * 4. This replica is the best spare replica. All nodes choose the same one, so only one replica moves.
+ * 5. If this replica is in the in-sync list, its master is up. Otherwise it may have the last copy of some writes.
  */
 export function moveToOrphan(step: StepContext): void {
   const { state, nowMs } = step;
@@ -40,6 +42,7 @@ export function moveToOrphan(step: StepContext): void {
   const orphan = noteOrphans(step, shards, domainOf);
   if (orphan === undefined || !state.ok || !options.allowReplicaMigration || options.writeAcks > 0) return;
   if (nowMs - state.orphanedAtMs.get(orphan.id)! < ORPHAN_DELAY_MS) return;
+  if (!state.replication.masterLinkUp && isElectable(state)) return;
   if (bestSpare(shards, orphan, options.migrationBarrier, domainOf) !== myself) return;
   step.log("notice", `Migrating to orphaned master ${orphan.id}`);
   becomeReplicaOf(step, orphan);

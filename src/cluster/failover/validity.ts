@@ -7,9 +7,6 @@ export function hasNeverSynced({ replication }: ClusterState): boolean {
   return !replication.masterLinkUp && replication.masterLastSeenAtMs === 0;
 }
 
-/** Returns true if this replica has received the shard's data in this process, or has been the shard's master. */
-export const hasShardData = (state: ClusterState): boolean => !hasNeverSynced(state) || state.isPredecessor;
-
 /** Returns true if the link to the master has been down for no longer than a cluster-replica-validity-factor allows. */
 export function hasRecentData(
   { state: { options, replication }, nowMs }: StepContext,

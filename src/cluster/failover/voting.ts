@@ -5,10 +5,10 @@
 // There is one exception, which Redis shares. Suppose that replica B has just replaced master A, and A does
 // not know it yet. A and B then both vote, although their shard should have one vote. If a network partition
 // splits the other voters exactly in half, with A on one side and B on the other, each side can elect a
-// winner in the same epoch. The two winners get distinct epochs when they reconnect (../claims.ts).
+// winner in the same epoch. The two winners get distinct epochs when they reconnect (../claims.ts). Committed writes
+// do not depend on these votes, but on the promises of in-sync/campaign.ts.
 import { forEachSlot } from "../../base/slot-bitmap.ts";
 import type { Header, NodeId } from "../bus/message.ts";
-import { ASK_EVERY_MS, sendToPeer } from "./write-acks/messages.ts";
 import { correctStaleEpoch } from "../claims.ts";
 import {
   hasFailed,
@@ -20,8 +20,8 @@ import {
 import { electionMs } from "../options.ts";
 import type { ClusterState } from "../state.ts";
 import type { StepContext } from "../step-context.ts";
-import { isVoter } from "./majority.ts";
-import { membersOf } from "./write-acks/members.ts";
+import { promiseWithVote, reasonNotToElect } from "./in-sync/campaign.ts";
+import { ASK_EVERY_MS, isVoter } from "./majority.ts";
 
 /**
  * After a master has voted for the target of an atomic slot migration, it denies failover votes to the
@@ -47,15 +47,11 @@ export function handleAuthRequest(step: StepContext, sender: ClusterNode, header
   const master = state.masterOf(sender);
   if (master !== undefined) {
     master.votedAtMs = step.nowMs;
-    // With several required acknowledgements, two list quorums may have no node in common.
-    if (sender.declaration?.hasListQuorum === false || state.options.writeAcks > 1) {
-      master.listsRevokedBy = isListRevoked(master, sender) ? undefined : sender.id;
-      master.listsRevokedAtEpoch = state.currentEpoch;
-    }
     if (preferredCandidate(step, master) === undefined)
       master.votedFor = { id: sender.id, sinceMs: step.nowMs };
   }
   state.lastVoteEpoch = state.currentEpoch;
+  promiseWithVote(step, sender);
   step.log("notice", `Failover auth granted to ${sender.id} for epoch ${state.currentEpoch}`);
   step.send(sender.link, { type: "authAck" });
 }
@@ -80,9 +76,8 @@ function reasonToRefuse(step: StepContext, sender: ClusterNode, header: Header):
   //    master's.
   if (header.currentEpoch <= master.configEpoch)
     return "its master's configEpoch has already reached this epoch";
-  // 7. With cluster-write-acks, the candidate must have declared that it has every write that its master
-  //    confirmed to clients.
-  const dataLossRisk = missingWritesRisk(state, sender, master, header.currentEpoch);
+  // 7. The candidate must have every committed write.
+  const dataLossRisk = reasonNotToElect(state, sender);
   if (dataLossRisk !== undefined) return dataLossRisk;
   // 8. No other node may be taking slots from the master in an atomic migration.
   if (master.pendingTransfers.some((transfer) => isTransferPending(step, transfer)))
@@ -95,49 +90,6 @@ function reasonToRefuse(step: StepContext, sender: ClusterNode, header: Header):
   return chosen.id === sender.id && chosen.nextCandidate === undefined
     ? undefined
     : "can't vote about this master again so soon";
-}
-
-/** Returns true if another candidate may have won, and acknowledged writes that no listed replica has. */
-const isListRevoked = (master: ClusterNode, candidate: ClusterNode): boolean =>
-  master.listsRevokedAtEpoch > master.configEpoch && master.listsRevokedBy !== candidate.id;
-
-/** Lifts a revocation whose candidate has given up. */
-export function handleConcession(
-  step: StepContext,
-  candidate: ClusterNode,
-  header: Header,
-  masterId: NodeId,
-): void {
-  const master = step.state.nodes.get(masterId);
-  if (master?.listsRevokedBy !== candidate.id) return;
-  // A packet of an abandoned link can arrive after the candidate's next election.
-  if (header.currentEpoch < master.listsRevokedAtEpoch) return;
-  master.listsRevokedAtEpoch = 0;
-  step.saveSoon();
-}
-
-/** Checks the quorum that a candidate has declared for this epoch (see write-acks/eligibility.ts). */
-function missingWritesRisk(
-  state: ClusterState,
-  candidate: ClusterNode,
-  master: ClusterNode,
-  epoch: number,
-): string | undefined {
-  const { declaration } = candidate;
-  if (declaration?.epoch !== epoch)
-    return state.options.writeAcks > 0
-      ? "it has not confirmed that it has every acknowledged write (cluster-write-acks)"
-      : undefined;
-  if (declaration.hasListQuorum && !isListRevoked(master, candidate)) return undefined;
-  const { shard, missingCount = 0 } = declaration;
-  if (missingCount > (state.options.writeAcks || Infinity))
-    return `it has not compared its data with ${missingCount} nodes of its shard (cluster-write-acks)`;
-  if (shard === undefined) return "its list of in-sync replicas was revoked (cluster-write-acks)";
-  const unasked = membersOf(state, master, shard.epoch).find(
-    (node) => node !== master && !shard.inSyncReplicas.includes(node.id),
-  );
-  if (unasked === undefined) return undefined;
-  return `node ${unasked.id} may have later acknowledged writes (cluster-write-acks); start that node, or CLUSTER FORGET it if it is lost`;
 }
 
 /**
@@ -261,7 +213,7 @@ export function reservationLifetimeMs(state: ClusterState): number {
  */
 export function denyIfEpochSpent(step: StepContext, sender: ClusterNode, { currentEpoch }: Header): void {
   if (currentEpoch <= step.state.lastVoteEpoch || currentEpoch < step.state.currentEpoch)
-    sendToPeer(step, sender, "deny", String(currentEpoch));
+    step.sendTo(sender, { type: "deny", epoch: currentEpoch });
 }
 
 /**

@@ -34,12 +34,30 @@ export function attributesFor(state: ClusterState, { dialect }: ClusterNode): At
 const ONLY_LEVEL: Attributes = { protocolLevel: PROTOCOL_LEVEL };
 
 /** Adds the protocol level for a slotmesh peer. Unlike the other attributes, the level can wait for the next heartbeat. */
-export function withLevel(
-  attributes: Attributes | undefined,
-  { dialect }: ClusterNode,
-): Attributes | undefined {
-  if (dialect !== "slotmesh") return attributes;
-  return attributes === undefined ? ONLY_LEVEL : { ...attributes, ...ONLY_LEVEL };
+export const withLevel = (attributes: Attributes | undefined): Attributes =>
+  attributes === undefined ? ONLY_LEVEL : { ...attributes, ...ONLY_LEVEL };
+
+/** A slotmesh node that has opened a link sends no level until the reply has shown what its peer is. */
+const NEGOTIATION_MS = 1000;
+
+/** Updates `release` from one of the node's heartbeats. */
+export function noteRelease(
+  step: StepContext,
+  sender: ClusterNode,
+  link: Link,
+  attributes?: Attributes,
+): void {
+  if (attributes?.protocolLevel !== undefined) return setRelease(step, sender, "current");
+  const isNegotiating = link.inbound && link.isShareable === true;
+  if (isNegotiating && (sender.release !== undefined || step.nowMs - link.createdAtMs < NEGOTIATION_MS))
+    return;
+  setRelease(step, sender, "foreign");
+}
+
+export function setRelease(step: StepContext, node: ClusterNode, release: ClusterNode["release"]): void {
+  if (node.release === release) return;
+  node.release = release;
+  step.neighbours = undefined;
 }
 
 /** True if the peer is a slotmesh node that knows this node, but is unknown here, as after CLUSTER FORGET. */
@@ -86,6 +104,7 @@ export function applyAttributes(
   const shardId = attributes?.shardId;
   if (shardId === undefined) return;
   if (shardId !== sender.shardId && sender.id === step.state.myself.masterId) step.saveSoon();
+  if (shardId !== sender.shardId) step.neighbours = undefined;
   sender.shardId = shardId;
   resolveShardSplit(step, sender);
 }
@@ -96,6 +115,9 @@ function resolveShardSplit(step: StepContext, sender: ClusterNode): void {
   const { myself } = state;
   if (!state.isCurrent || myself.slotCount === 0 || sender.slotCount === 0) return;
   if (myself.configEpoch >= sender.configEpoch || state.shardIdOf(myself) !== sender.shardId) return;
-  myself.shardId = state.randomId();
+  // A master with a record leaves only once it has seen its successor's (../failover/in-sync/recovery.ts).
+  if (state.term !== undefined && sender.release === "current") return;
+  state.leaveShardId();
   step.saveSoon();
+  step.markTopologyChanged();
 }

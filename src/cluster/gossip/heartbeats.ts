@@ -9,14 +9,7 @@
 // that learns of a new node through gossip forwards the news to a few peers at the next tick
 // (gossip-section.ts), so that chains of MEETs also converge. Each node sends each piece of news to each peer
 // at most once, so the traffic is bounded by the number of changes.
-import {
-  FLAG_MEET,
-  FLAG_PFAIL,
-  type Extensions,
-  type GossipEntry,
-  type Header,
-  type NodeId,
-} from "../bus/message.ts";
+import { FLAG_MEET, type Extensions, type GossipEntry, type Header, type NodeId } from "../bus/message.ts";
 import type { RunningClock } from "../clock.ts";
 import { hasNoAddress, isInHandshake, isSuspected, isSuspectedOrFailed, type ClusterNode } from "../node.ts";
 import type { ClusterState } from "../state.ts";
@@ -50,9 +43,8 @@ export function sendHeartbeat(
   const { hostname } = step.state.options;
   const forgotten = receiver?.needsForgottenList ? step.state.forgotten(step.nowMs) : [];
   if (receiver !== undefined) receiver.needsForgottenList = false;
-  const attributes = receiver
-    ? withLevel(attributesFor(step.state, receiver), receiver)
-    : attributesForRemoved(step.state, link);
+  const own = receiver ? attributesFor(step.state, receiver) : attributesForRemoved(step.state, link);
+  const attributes = link.isShareable === true || receiver?.dialect === "slotmesh" ? withLevel(own) : own;
   const extensions: Extensions = {
     ...(attributes && { attributes }),
     ...(hostname === "" ? {} : { hostname }),
@@ -122,22 +114,7 @@ function selectGossip(step: StepContext, to: ClusterNode | undefined, atLeast: n
   // Always include the PFAIL nodes.
   step.suspects ??= all.filter((node) => isSuspected(node) && isGossipable(node));
   for (const node of step.suspects) chosen.add(node);
-  const warning = to && failoverWarning(state, to);
-  if (warning === undefined) return Array.from(chosen, (node) => toEntry(node, state.clock));
-  return [...[...chosen].filter((node) => node !== to).map((node) => toEntry(node, state.clock)), warning];
-}
-
-/**
- * Returns a gossip entry about the receiver itself if the receiver is a master that an election may replace
- * (see ../failover/reinstatement.ts). A manual failover is reported as PFAIL, because a master that has
- * restarted no longer pauses writes for it.
- */
-function failoverWarning({ myself, manual, clock }: ClusterState, to: ClusterNode): GossipEntry | undefined {
-  if (to.slotCount === 0) return undefined;
-  if (isSuspectedOrFailed(to)) return toEntry(to, clock);
-  const isTakingOver =
-    myself.masterId === to.id && (manual.phase === "catchingUp" || manual.phase === "ready");
-  return isTakingOver ? { ...toEntry(to, clock), flags: toEntry(to, clock).flags | FLAG_PFAIL } : undefined;
+  return Array.from(chosen, (node) => toEntry(node, state.clock));
 }
 
 const usualEntries = ({ nodes }: ClusterState): number =>

@@ -1,10 +1,10 @@
 // Handlers for the requests that change the cluster, mostly CLUSTER subcommands. Each handler validates the
 // request before its first change. Error texts match Redis's where Redis has the same error.
-import { unfence } from "../failover/write-acks/fencing.ts";
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import { hasImportedKeys } from "../claims.ts";
 import { takeOver, driveElection } from "../failover/election.ts";
 import { inviteReplica } from "../failover/failover-invitation.ts";
+import { ownRecord } from "../failover/in-sync/records.ts";
 import { hasNextEpoch } from "../packet-validation.ts";
 import { giveSlots, freezeSlots, releaseSlots, takeSlots } from "./ownership-transfer.ts";
 import { startMeet } from "../gossip/handshake.ts";
@@ -27,7 +27,6 @@ import { becomeMaster, becomeReplicaOf } from "../roles.ts";
 import { endSolo, isAlone } from "../solo.ts";
 import { markDeparted, openImport } from "../stale-keys.ts";
 import type { StepContext } from "../step-context.ts";
-import { withdraw } from "../failover/write-acks/eligibility.ts";
 import { endHandover, prepareHandover, sendHandoverReport } from "../handover.ts";
 
 type Request<T extends ClusterRequest["type"]> = ClusterRequest & { readonly type: T };
@@ -182,10 +181,7 @@ function replicate(step: StepContext, id: string): Answer {
     return refuse("To set a master the node must be empty and without assigned slots.");
   }
   endSolo(step);
-  unfence(step);
-  const isOtherShard = state.shardIdOf(node) !== state.shardIdOf(myself);
   becomeReplicaOf(step, node);
-  if (isOtherShard) state.formerMasterEpoch = 0;
   // Announce the new role immediately. `becomeReplicaOf` normally delays the announcement, so that the peers
   // first learn who owns this node's former slots. Here this node had no slots.
   step.pending.announceLater = false;
@@ -196,12 +192,10 @@ function replicate(step: StepContext, id: string): Answer {
 /** Turns this replica into an empty master of a new shard. */
 function leaveShard(step: StepContext): void {
   const { state } = step;
-  withdraw(step);
-  unfence(step);
   endManual(step);
   becomeMaster(step);
   step.do({ type: "emptyKeyspace" });
-  state.myself.shardId = state.randomId();
+  state.leaveShardId();
   state.election = { phase: "idle" };
   state.slots.clearHistory();
   state.lostSlots.clear();
@@ -213,9 +207,10 @@ function reset(step: StepContext, hard: boolean): Answer {
   if (isMaster(myself) && !keyspace.isEmpty()) {
     return refuse("CLUSTER RESET can't be called with master nodes containing keys");
   }
-  unfence(step);
   if (isReplica(myself)) leaveShard(step);
   endManual(step);
+  if (ownRecord(state) !== undefined || state.status.kind === "recovering") state.leaveShardId();
+  state.shards.clear();
   slots.migrating.clear();
   slots.importing.clear();
   slots.leaving.clear();
@@ -232,7 +227,6 @@ function reset(step: StepContext, hard: boolean): Answer {
   state.lostSlots.clear();
   state.replacedTicks = 0;
   state.shardChange = undefined;
-  state.formerMasterEpoch = 0;
   if (hard) {
     state.currentEpoch = 0;
     state.lastVoteEpoch = 0;
@@ -364,11 +358,6 @@ function openSlot(
   if (isReplica(node)) return refuse("Target node is not a master");
   if (to === "migrating") slots.migrating.set(slot, id);
   else openImport(step, slot, id);
-  if (to === "importing" && myself.slotCount === 0 && step.state.options.writeAcks > 0)
-    step.log(
-      "warning",
-      `cluster-write-acks does not protect the keys of slot ${slot} until this master owns a slot, because a master without slots is never failed over. An atomic slot migration, which slotmesh add-node uses, avoids that risk.`,
-    );
   return undefined;
 }
 
@@ -440,8 +429,7 @@ function failover(step: StepContext, how: "normal" | "force" | "takeover"): Answ
   if (how === "takeover") {
     step.log("notice", "CLUSTER FAILOVER TAKEOVER: becoming master without an election");
     bumpWithoutConsensus(step);
-    unfence(step);
-    takeOver(step, myself.configEpoch);
+    takeOver(step, master);
     return OK;
   }
   if (how === "force") startForced(step);

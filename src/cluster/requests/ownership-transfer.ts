@@ -24,7 +24,7 @@ import { applyClaim } from "../claims.ts";
 import { endHandover } from "../handover.ts";
 import { hasFailed, isMaster, isReplica } from "../node.ts";
 import { maxAcceptedEpoch } from "../packet-validation.ts";
-import type { ClusterState } from "../state.ts";
+import { type ClusterState, isFailingOver } from "../state.ts";
 import type { StepContext } from "../step-context.ts";
 import { OK, refuse, truncateAtNul, type Answer, type ClusterRequest, type Refusal } from "./request.ts";
 import { isReserved, reserveEpoch, useEpoch } from "./reservations.ts";
@@ -48,13 +48,13 @@ export function checkCanExport(
   moved: readonly number[],
   id: NodeId,
 ): Refusal | undefined {
-  const { nodes, myself, manual } = state;
+  const { nodes, myself } = state;
   const node = nodes.get(id);
   if (node === undefined) return refuse(`Unknown node ${truncateAtNul(id)}`);
   if (node === myself) return refuse("Target node is this node itself");
   if (isReplica(node)) return refuse("Target node is not a master");
   if (hasFailed(node)) return refuse("Target node has failed");
-  if (manual.phase !== "idle") return refuse(FAILOVER);
+  if (isFailingOver(state)) return refuse(FAILOVER);
   return checkCanFreeze(state, moved, id);
 }
 
@@ -120,15 +120,16 @@ export function releaseSlots(step: StepContext, { slots, isInDoubt }: Request<"r
 
 /** Returns the error that prevents importing these slots from `source`, or undefined if there is none. */
 export function checkCanImport(
-  { nodes, slots, myself, manual, isLoading, isCurrent }: Readonly<ClusterState>,
+  state: Readonly<ClusterState>,
   moved: readonly number[],
   source: NodeId,
 ): Refusal | undefined {
+  const { nodes, slots, myself, isLoading, isCurrent } = state;
   const sourceNode = nodes.get(source);
   if (!isMaster(myself)) return refuse("Target node is not a master");
   if (isLoading) return refuse("Target node is loading its data");
   if (!isCurrent) return refuse(CUT_OFF);
-  if (manual.phase !== "idle") return refuse(FAILOVER);
+  if (isFailingOver(state)) return refuse(FAILOVER);
   if (sourceNode !== undefined && hasFailed(sourceNode)) return refuse("Source node has failed"); // the source's replica will take over the slots
   for (const slot of moved) {
     if (slots.owner(slot)?.id !== source)

@@ -1,7 +1,7 @@
 // CLUSTER RECOVER, with which `slotmesh recover` rebuilds a cluster from a minority of its nodes. No master votes.
 import { type SlotRange, slotsIn } from "../../base/slot-bitmap.ts";
 import { takeOver } from "../failover/election.ts";
-import { unfence } from "../failover/write-acks/fencing.ts";
+import { overrideRecord } from "../failover/in-sync/list-changes.ts";
 import { type ClusterNode, isReplica, isSuspectedOrFailed } from "../node.ts";
 import { hasNextEpoch, MAX_RECOVERY_EPOCH } from "../packet-validation.ts";
 import { UNFILLED } from "../slot-table.ts";
@@ -15,7 +15,7 @@ const isReachable = (node: ClusterNode | undefined): boolean =>
   node !== undefined && node.linkUp && !isSuspectedOrFailed(node);
 
 /**
- * Takes at least the given configEpoch, replaces the master if this node is a replica, and takes the given slots as
+ * Takes at least the given configEpoch, replaces the master if this node is a replica, removes the unreachable nodes from the in-sync list, and takes the given slots as
  * unfilled. All of this is one durable change.
  */
 export function claimLostSlots(step: StepContext, { epoch, ranges }: Claim): Answer {
@@ -36,10 +36,8 @@ export function claimLostSlots(step: StepContext, { epoch, ranges }: Claim): Ans
     "warning",
     `CLUSTER RECOVER: new configEpoch ${myself.configEpoch}, ${taken.length} unfilled slots`,
   );
-  if (master !== undefined) {
-    unfence(step);
-    takeOver(step, myself.configEpoch);
-  }
+  if (master === undefined) overrideRecord(step);
+  else takeOver(step, master);
   for (const slot of taken) {
     slots.close(slot);
     slots.assign(slot, myself);

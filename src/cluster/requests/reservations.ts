@@ -13,15 +13,13 @@
 // have moved. The target must use its epoch well before the window ends, or cancel the reservation. The time
 // in which it may use the epoch is the reservation's "lifetime".
 //
-// A source also reserves an epoch when it takes slots back from a target that has failed, and so does a master
-// that ends the election of a silent replica (../failover-abort.ts).
+// A source also reserves an epoch when it takes slots back from a target that has failed.
 //
 // redis-server votes only in elections. If the slotmesh masters cannot form a majority, the epoch is taken
 // without a vote, as in `SETSLOT NODE`.
-import { byteText, bytesOf } from "../../base/byte-text.ts";
-import { BITMAP_BYTES, bitmapOf, bitmapsEqual, forEachSlot } from "../../base/slot-bitmap.ts";
+import { bitmapOf, bitmapsEqual, forEachSlot } from "../../base/slot-bitmap.ts";
 import type { Header, NodeId } from "../bus/message.ts";
-import { sendToPeer } from "../failover/write-acks/messages.ts";
+import type { OwnMessage } from "../bus/own-messages.ts";
 import { backoffMs, canStillWin, isVoter, votersOf, votesNeeded } from "../failover/majority.ts";
 import {
   denyIfEpochSpent,
@@ -38,7 +36,6 @@ import { OK, refuse, type Answer } from "./request.ts";
 
 /** Time within which a winnable election is expected to finish. */
 const ELECTION_MS = 2000;
-const ID_LENGTH = 40;
 /** Fraction of a reservation's lifetime during which its epoch may still be offered to the source. */
 const USABLE_FRACTION = 0.75;
 /**
@@ -100,7 +97,7 @@ export function reserveEpoch(step: StepContext, moved: readonly number[], from: 
   const denials = new Set<NodeId>();
   reservations.set(epoch, { slots, from, votes, denials, askedAtMs: nowMs, retryAtMs, isGranted });
   if (isGranted) return { status: String(epoch) };
-  for (const voter of votersOf(step)) sendToPeer(step, voter, "reserve", `${from}${byteText(slots)}`);
+  for (const voter of votersOf(step)) step.sendTo(voter, { type: "reserve", from, slots });
   return WAITING;
 }
 
@@ -116,7 +113,7 @@ function cancelReservation(step: StepContext, epoch: number): void {
   const { reservations, myself } = step.state;
   reservations.delete(epoch);
   handleCancellation(step, myself, epoch);
-  for (const voter of votersOf(step)) sendToPeer(step, voter, "cancelReservation", String(epoch));
+  for (const voter of votersOf(step)) step.sendTo(voter, { type: "cancelReservation", epoch });
 }
 
 /**
@@ -145,7 +142,7 @@ export function yieldToCandidate(step: StepContext, sender: ClusterNode): void {
 }
 
 /** Returns true if the slotmesh masters that have not failed can form a majority. */
-export function canBeElected(step: StepContext): boolean {
+function canBeElected(step: StepContext): boolean {
   const { state } = step;
   let unableToVote = 0;
   for (const node of state.nodes.values())
@@ -189,10 +186,15 @@ export function handleReservationDenied(step: StepContext, sender: ClusterNode, 
 
 // --- The voter ---
 
-export function handleReserve(step: StepContext, sender: ClusterNode, header: Header, payload: string): void {
+export function handleReserve(
+  step: StepContext,
+  sender: ClusterNode,
+  header: Header,
+  request: OwnMessage<"reserve">,
+): void {
   const { state } = step;
-  if (!isVoter(state.myself) || payload.length !== ID_LENGTH + BITMAP_BYTES) return;
-  const refusal = reasonToRefuse(step, sender, header, payload);
+  if (!isVoter(state.myself)) return;
+  const refusal = reasonToRefuse(step, sender, header, request);
   const epoch = header.currentEpoch;
   if (refusal !== undefined) {
     step.log("verbose", `Epoch ${epoch} denied to ${sender.id}: ${refusal}`);
@@ -201,9 +203,9 @@ export function handleReserve(step: StepContext, sender: ClusterNode, header: He
   if (!sender.linkUp) return; // do not spend a vote that cannot be sent
   step.beginDurableChange();
   state.lastVoteEpoch = epoch;
-  const from = state.nodes.get(payload.slice(0, ID_LENGTH));
+  const from = state.nodes.get(request.from);
   if (from !== undefined) recordPendingTransfer(step, from, sender.id, epoch);
-  sendToPeer(step, sender, "grant", String(epoch));
+  step.sendTo(sender, { type: "grant", epoch });
 }
 
 /** Returns the reason to deny a reservation, for the log, or undefined to grant it. */
@@ -211,19 +213,19 @@ function reasonToRefuse(
   step: StepContext,
   sender: ClusterNode,
   header: Header,
-  payload: string,
+  request: OwnMessage<"reserve">,
 ): string | undefined {
   const { state } = step;
   if (!isMaster(sender)) return "it is a replica";
   const reason = reasonNotToVote(step, header, false);
   if (reason !== undefined) return reason;
-  const from = state.nodes.get(payload.slice(0, ID_LENGTH));
+  const from = state.nodes.get(request.from);
   // This node may have voted for a replica of the sender or of the source. That replica may already have
   // replaced its master, without the master knowing.
   if ([sender, from].some((node) => node !== undefined && mayBeReplaced(step, node)))
     return "a promoted replica may own the slots";
   let refusal: string | undefined;
-  forEachSlot(bytesOf(payload.slice(ID_LENGTH)), (slot) => {
+  forEachSlot(request.slots, (slot) => {
     const owner = state.slots.owner(slot);
     if (owner === undefined || owner === sender || owner === from) return true;
     refusal = `slot ${slot} is owned by ${owner.id}`;

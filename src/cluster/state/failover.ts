@@ -1,8 +1,8 @@
 // The state of elections, manual failovers and epoch reservations. A "candidate" is a replica that tries to
 // replace its master. Its "siblings" are that master's other replicas.
 import type { SlotBitmap } from "../../base/slot-bitmap.ts";
-import type { StreamPosition } from "../../log/aof-position.ts";
 import type { NodeId } from "../bus/message.ts";
+import type { Stamp } from "./in-sync.ts";
 
 /** State of this replica's attempt to replace its master. */
 export type Election =
@@ -27,112 +27,33 @@ export type Election =
       readonly askedAtMs: number;
       /** When to retry in a new epoch; Infinity while this epoch can still be won. */
       readonly retryAtMs: number;
-      /** True if any request has declared a list quorum (see ../failover/write-acks/eligibility.ts). */
-      readonly usesListQuorum: boolean;
-      /** Set once the candidate has had a shard quorum (see `Quorums` in failover/write-acks/eligibility.ts). */
-      readonly witnesses: readonly NodeId[] | undefined;
     }
   /** The last attempt failed. The next attempt may start at `untilMs`. */
   | { readonly phase: "backoff"; readonly untilMs: number };
 
-/** What a returning master knows about elections that could replace it. See ../failover/reinstatement.ts. */
-export interface Reinstatement {
-  /** The peers that flag this master, with the time of their last heartbeat. */
-  readonly flaggedAtMs: Map<NodeId, number>;
-  /** The peers that have replied without a flag. */
-  readonly confirmed: Set<NodeId>;
-  /** The candidates that have received a vote, with the time at which the vote expires. */
-  readonly votesEndAtMs: Map<NodeId, number>;
-  readonly askedAtMs: Map<NodeId, number>;
-}
-
-/** State of a CLUSTER FAILOVER, on the master or on the replica. */
+/** State of a CLUSTER FAILOVER on the replica. The master's side is its status (in-sync.ts). */
 export type ManualFailover =
   | { readonly phase: "idle" }
-  /** Master: writes are paused so that `replica` can take over. */
-  | {
-      readonly phase: "yielding";
-      readonly replica: NodeId;
-      readonly endAtMs: number;
-      /** `replica`, and the replicas of earlier attempts that may still win. */
-      readonly candidates: readonly NodeId[];
-    }
-  /** Master: writes are paused until the candidates can no longer win (see ../failover-abort.ts). */
-  | { readonly phase: "aborting"; readonly candidates: readonly NodeId[]; readonly sinceMs: number }
-  /** Replica: waiting for the paused master's final offset. */
+  /** Waiting for the paused master's final offset. */
   | { readonly phase: "waiting"; readonly endAtMs: number; readonly askedAtMs: number }
-  /** Replica: waiting until it has applied the stream up to the master's final offset. */
+  /** Waiting until it has applied the stream up to the master's final offset. */
   | {
       readonly phase: "catchingUp";
       readonly offset: number;
       readonly endAtMs: number;
       readonly masterEpoch: number;
     }
-  /** Replica: may request votes. */
+  /** May request votes. */
   | {
       readonly phase: "ready";
       readonly endAtMs: number;
-      /** True if this replica has all of the master's data that still exists. */
+      /** True if this replica has caught up with the paused master. */
       readonly hasAllData: boolean;
       /** The configEpoch of the paused master. A master with a later one has resumed. */
       readonly masterEpoch?: number;
-      /**
-       * The replicas that must be fenced, as reported by a restarted master (see
-       * ../failover/write-acks/recovery.ts).
-       */
-      readonly inSyncReplicas?: readonly NodeId[] | undefined;
+      /** While the shard's record has this stamp, this replica may run without being listed (../failover/in-sync/recovery.ts). */
+      readonly nomination?: Stamp | undefined;
     };
-
-/**
- * A fence, used with cluster-write-acks. A fenced replica sends no acknowledgements to its master, because a
- * candidate (another replica) may be replacing that master. See ../failover/write-acks/fencing.ts.
- */
-export interface Fence {
-  /**
-   * A candidate asks this replica for its replication offset, and that request fences this replica. Maps each
-   * such candidate to the last epoch in which it may win, and to its request's token while a reply is due. The
-   * map is never modified in place, because a step may be rolled back (see ../checkpoint.ts).
-   */
-  readonly candidates: ReadonlyMap<
-    NodeId,
-    { readonly untilEpoch: number; readonly token?: string | undefined }
-  >;
-  /**
-   * When to next ask the candidates how their elections ended. `isOverdue` is true once they have been asked.
-   */
-  readonly inquireAtMs: number;
-  readonly isOverdue: boolean;
-}
-
-/** How much of a shard's history a node has. */
-export interface LogPosition extends StreamPosition {
-  /** The epoch of the last list of in-sync replicas in the node's data; -1 if there is none. */
-  readonly epoch: number;
-  /** See `AckedWrites` in ../state.ts. */
-  readonly isInSync: boolean;
-}
-
-/** A node's reply to a status request. */
-export interface ReplicaStatus extends LogPosition {
-  /** See `AckedWrites` in ../state.ts. */
-  readonly isComplete: boolean;
-  /** When the request was sent, by the requester's clock. */
-  readonly askedAtMs: number;
-  /** The last epoch for which a candidate may use this status. */
-  readonly untilEpoch: number;
-  /**
-   * Undefined if the replica has not synced in this shard since it started.
-   * `isRecent` is true if it was linked to the requester within the default limit of cluster-replica-validity-factor.
-   */
-  readonly lastWrite?: StreamPosition & { readonly isRecent: boolean };
-}
-
-/** The position of the files that a master has loaded, or of a replica's last write. See ../failover/restart.ts. */
-export interface DataPosition extends StreamPosition {
-  readonly hasKeys: boolean;
-}
-
-export type ReplicaStatuses = Map<NodeId, ReplicaStatus>;
 
 /**
  * What this node has learned about the replacement of its shard's master. The object is immutable, because
@@ -171,12 +92,4 @@ export interface Reservation {
   /** When to retry in a new epoch. */
   retryAtMs: number;
   isGranted: boolean;
-}
-
-/** What a replica knows of the earlier masters of its shard (see failover/write-acks/rivals.ts). */
-export interface KnownEpochs {
-  /** The epoch of the list in the replica's data; 0 if it has none. */
-  readonly listEpoch: number;
-  /** The configEpoch of the latest earlier master whose writes the replica may have acknowledged. */
-  readonly masterEpoch: number;
 }

@@ -1,6 +1,7 @@
 // Resets a running node to its initial state without restarting it, so that idle clients stay connected. The
 // functions access the node directly instead of sending commands, because a test may have made it reject
 // commands, for example with `requirepass`, `maxclients` or `min-replicas-to-write`.
+import { isFailingOver } from "../../cluster/state.ts";
 import { untilSoon, waitAtMost } from "../../io/clock.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import type { ClientConnection } from "../../server/connections/client.ts";
@@ -112,9 +113,8 @@ export async function finishRequests(node: Node, reason: string): Promise<void> 
 /** Returns true if the node is running a script, shutting down, or in a manual failover. */
 export function isBusy({ layers, shutdown, cluster, replication }: Node): boolean {
   const { scripting } = layers.execution;
-  const isFailingOver =
-    cluster === undefined ? replication.failover.isRunning : cluster.state.manual.phase !== "idle";
-  return scripting.busy !== undefined || shutdown.isInProgress || isFailingOver;
+  const isSwapping = cluster === undefined ? replication.failover.isRunning : isFailingOver(cluster.state);
+  return scripting.busy !== undefined || shutdown.isInProgress || isSwapping;
 }
 
 /** Returns the settings that differ from the current values. */

@@ -157,7 +157,7 @@ export class EmbeddedNode {
 
   /** True for a running master that has restarted, and does not know yet whether a replica has newer data. */
   get isRecovering(): boolean {
-    return this.isRunning && this.cluster.state.recovery !== undefined;
+    return this.isRunning && this.cluster.state.status.kind === "recovering";
   }
 
   /** The underlying node. Throws an Error if it is not running. */

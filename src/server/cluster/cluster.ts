@@ -2,19 +2,16 @@
 import type { ReplyBarrier } from "../connections/reply-barrier.ts";
 import { BusOutput } from "./bus-output.ts";
 import type { NodeTls } from "../connections/tls.ts";
-import { isKnownReplica } from "../../cluster/failover/write-acks/recovery.ts";
-import { maySync } from "../../cluster/failover/write-acks/rivals.ts";
 import { createMachine, type ClusterMachine } from "../../cluster/machine.ts";
 import type { SubscriptionKey } from "../../cluster/bus/interest.ts";
 import { TYPES } from "../../cluster/bus/layout.ts";
 import { FLAG_MYSELF, type NodeId } from "../../cluster/bus/message.ts";
-import { isBarredFromFailover, isMaster } from "../../cluster/node.ts";
+import { isMaster } from "../../cluster/node.ts";
 import { formatNodesConf, NodesConfError, parseNodesConf, type NodesConf } from "../../cluster/nodes-conf.ts";
 import type { ClusterOptions, KeyspaceView } from "../../cluster/options.ts";
 import { refuse, saveFailedError, type Answer, type ClusterRequest } from "../../cluster/requests/request.ts";
 import { refusalText, routeBlocked, type BlockedRequest } from "../../cluster/route.ts";
 import type { ClusterState, ReplicationFacts } from "../../cluster/state.ts";
-import type { KnownEpochs } from "../../cluster/state/failover.ts";
 import type { ClusterApi } from "../../commands/context.ts";
 import { ConfigError } from "../../config/kinds.ts";
 import type { Config } from "../../config/config.ts";
@@ -92,8 +89,6 @@ export class Cluster implements ClusterApi, NeededFiles {
   readonly routesChanged = new Emitter();
   /** Emitted after CLUSTER RESET. */
   readonly wasReset = new Emitter();
-  /** Emitted after CLUSTER RECOVER FINISH. */
-  readonly wasRecovered = new Emitter();
   readonly #machine: ClusterMachine;
   readonly bus: ClusterBus;
   readonly busOutput: BusOutput;
@@ -134,7 +129,8 @@ export class Cluster implements ClusterApi, NeededFiles {
       replicationOffset: () => parts.backlog.end,
       dataPosition: () =>
         this.#skipsRestartCheck && this.isMaster ? undefined : parts.effects.dataPosition(),
-      isShuttingDown: () => parts.effects.isShuttingDown,
+      committedPosition: () => parts.effects.acks.committedPosition,
+      replicaProgress: (id) => parts.effects.acks.progressOf(id),
       interest: () => parts.pubsub.interest,
     };
     const saved = this.#readSaved();
@@ -276,24 +272,10 @@ export class Cluster implements ClusterApi, NeededFiles {
     return this.state.myself.id;
   }
 
-  isEligibleCandidate(id: NodeId): boolean {
-    const node = this.state.nodes.get(id);
-    return node !== undefined && isKnownReplica(this.state, node) && !isBarredFromFailover(node);
-  }
-
-  admitSync(node: NodeId, epochs: KnownEpochs): boolean {
-    if (this.state.rivalReports !== undefined) this.bus.feed({ type: "syncRequested", node, epochs });
-    return maySync(this.state, node);
-  }
-
+  /** Makes the current state survive a power failure. Returns false if nodes.conf cannot be saved. */
   syncToDisk(): boolean {
     if (this.#saveError !== undefined) return false; // the tick retries
     return (!this.#isSaveDue && !this.#file.isBehind) || this.#save() === undefined;
-  }
-
-  isPossibleCandidate(id: NodeId): boolean {
-    const node = this.state.nodes.get(id);
-    return node !== undefined && this.state.isPossibleCandidate(node);
   }
 
   ownershipOf(slot: number): SlotOwnership {
@@ -354,7 +336,6 @@ export class Cluster implements ClusterApi, NeededFiles {
     const error = this.bus.perform(effects);
     if (error !== undefined) return saveFailedError(error);
     if (request.type === "reset" && !("error" in answer)) this.wasReset.emit();
-    if (request.type === "finishRecovery" && !("error" in answer)) this.wasRecovered.emit();
     return answer;
   }
 

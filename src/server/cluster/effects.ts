@@ -2,7 +2,7 @@
 // facts that the machine needs. The bus executes its own effects.
 import type { NodeEffect } from "../../cluster/bus/bus.ts";
 import type { ReplicationFacts } from "../../cluster/state.ts";
-import type { DataPosition } from "../../cluster/state/failover.ts";
+import type { DataPosition } from "../../cluster/options.ts";
 import type { Log } from "../../io/serving/log.ts";
 import type { Cron } from "../base/cron.ts";
 import type { NodeRole } from "../base/role.ts";
@@ -12,6 +12,7 @@ import type { NodeMigration } from "../migration/migrate/migration.ts";
 import type { NodeDatabases } from "../persistence/databases.ts";
 import type { NodePubSub } from "../pubsub/pubsub.ts";
 import type { NodeReplication } from "../replication/replication.ts";
+import type { WriteAcks } from "../replication/write-acks.ts";
 import type { ExecutionFrame } from "../writes/frame.ts";
 import type { Pauses } from "../writes/pauses.ts";
 import type { ClusterView, SlotEffects } from "./slot-effects.ts";
@@ -67,6 +68,7 @@ export class ClusterEffects {
       case "routesChanged":
         this.parts.soloDatabases.update(cluster.state);
         replication.writeHold.routesChanged();
+        replication.position.onRoutesChanged();
         replication.master.acks.refresh();
         return slotEffects.routesChanged(cluster);
       case "replicateFrom":
@@ -76,15 +78,12 @@ export class ClusterEffects {
         replication.transitions.becomeMaster();
         return cron.wake();
       case "pauseWrites":
-        if (cluster.state.manual.phase !== "aborting") replication.master.leaveAmbiguousOffset();
+        replication.master.leaveAmbiguousOffset();
         pauses.begin("failover", "write", Infinity);
         this.parts.slotMigrations.wake(); // the masters must vote for the replica, not for a slot transfer
         return cluster.reportReplication(); // writes are paused, so the offset is final
-      case "fenceAcks":
-        replication.replica.isFenced = effect.on;
-        return cluster.reportReplication(); // while fenced, the acknowledged offset is final
-      case "awaitListReceipt":
-        return replication.state.commits.awaitReceipt(effect.nodes);
+      case "listChanged":
+        return replication.master.acks.refresh();
       case "resumeWrites":
         return pauses.end("failover");
       case "deliver":
@@ -110,15 +109,15 @@ export class ClusterEffects {
     return this.parts.replication.position.forComparison();
   }
 
-  get isShuttingDown(): boolean {
-    return this.parts.pauses.has("shutdown");
+  get acks(): WriteAcks {
+    return this.parts.replication.master.acks;
   }
 
   replicationFacts(): ReplicationFacts {
     const { migration, pauses, role, scripting } = this.parts;
     const { master, replica, state } = this.parts.replication;
     const indexes = role.isReplica ? state.indexes.buildState : undefined;
-    const facts = {
+    return {
       offset: replica.electionOffset,
       masterLinkUp: replica.machine.isOnline,
       masterLastSeenAtMs: replica.masterSeenAtMs,
@@ -126,12 +125,8 @@ export class ClusterEffects {
       writesPaused: pauses.areWritesPaused && migration.inFlight.isEmpty && scripting.busy === undefined,
       ...(replica.isLoading && { isLoadingFullSync: true as const }),
       ...(indexes && { indexes }),
-      ...(replica.isFenced && { isFenced: true as const }),
+      session: state.hasHistory ? state.session : undefined,
+      ...(master.acks.disk.isFailing && { isDiskFailing: true as const }),
     };
-    if (state.inSyncReplicas === undefined || !state.hasHistory) return facts;
-    const { requiredAcks, epoch, sessions } = state.inSyncReplicas;
-    const set = { replId: state.history.replId, epoch, requiredAcks, inSyncReplicas: [...sessions.keys()] };
-    const acked = { ...set, isInSync: role.isReplica && state.isInSync, isComplete: state.isComplete };
-    return { ...facts, acked, ...(master.acks.isBlocked && { isBlocked: true }) };
   }
 }

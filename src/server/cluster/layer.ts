@@ -141,7 +141,6 @@ export function createCluster(lower: LowerLayers): ClusterLayer {
   for (const event of [frame.stalled, state.changed, migration.settledWhilePaused])
     event.on(() => cluster?.reportReplication());
   migration.starting.on(() => cluster && slotEffects.logSplitSlots(cluster));
-  cluster?.wasRecovered.on(() => master.acks.onRecovered());
   config.watch("cluster-slot-stats-enabled", (enabled) => {
     if (!slotStats.enable(enabled, cluster?.state)) return;
     const { counters } = slotStats;

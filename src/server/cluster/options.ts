@@ -29,9 +29,7 @@ export const OPTION_DIRECTIVES = [
   "cluster-replica-no-failover",
   "cluster-fast-fail",
   "cluster-write-acks",
-  "appendonly",
-  "appendfsync",
-  "no-appendfsync-on-rewrite",
+  "async-replication",
   "cluster-allow-reads-when-down",
   "cluster-allow-pubsubshard-when-down",
   "repl-ping-replica-period",
@@ -67,11 +65,7 @@ export function clusterOptionsOf(config: Config, busPort: number): ClusterOption
     allowPubsubShardWhenDown: config.flag("cluster-allow-pubsubshard-when-down"),
     fastFail: config.flag("cluster-fast-fail"),
     writeAcks: config.number("cluster-write-acks"),
-    syncsAckedWrites:
-      config.number("cluster-write-acks") > 0 &&
-      config.flag("appendonly") &&
-      config.value("appendfsync") === "always" &&
-      !config.flag("no-appendfsync-on-rewrite"),
+    isAsync: config.flag("async-replication"),
     noFailover: config.flag("cluster-replica-no-failover"),
     solo: config.flag("cluster-solo"),
   };

@@ -47,7 +47,7 @@ export class SlotRouting implements SlotAuthority {
   }
 
   get isRecovering(): boolean {
-    return this.state.recovery !== undefined;
+    return this.state.status.kind === "recovering";
   }
 
   snapshot(): SlotAuthority {

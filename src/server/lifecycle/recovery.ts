@@ -27,12 +27,12 @@ export function recoverStep(parts: RecoveryParts, budgetUs?: number): boolean {
   const isMaster = cluster?.isMaster ?? config.value("replicaof") === undefined;
   if (!persistence.isLoading)
     persistence.beginLoading(isMaster, (history) => {
-      replication.ackState.restore(history.ackText, false);
+      replication.ackState.restore(history.ackText);
       replication.position.restoreFromRdb(history, isMaster);
     });
   if (!persistence.continueLoading(budgetUs)) return false;
   const { annotatedAckState: ackState } = persistence;
-  const hasList = replication.ackState.restore(ackState?.text, true);
+  const hasEpoch = replication.ackState.restore(ackState?.text);
   if (config.flag("appendonly")) {
     const position = parts.aof.begin(ackState);
     if (position !== undefined) replication.position.restoreFromAof(position, isMaster);
@@ -42,7 +42,7 @@ export function recoverStep(parts: RecoveryParts, budgetUs?: number): boolean {
     parts.stats.totals.replayErrors = replayErrors;
   }
   persistence.dumpRecord.onLoaded(persistence.hasLoadedAof);
-  if (hasList) replication.position.continueFrom({ replId: NO_ID, offset: ackState!.offset }, isMaster);
+  if (hasEpoch) replication.position.continueFrom({ replId: NO_ID, offset: ackState!.offset }, isMaster);
   else if (cluster !== undefined && isMaster)
     replication.position.continueFrom(persistence.annotatedPosition, true);
   replication.ackState.isRestored = true;

@@ -127,10 +127,8 @@ export class ShutdownFailover {
   }
 
   #hasStarted({ candidate }: Attempt): boolean {
-    const { manual } = this.state;
-    return (
-      this.isOver || (candidate.linkUp && manual.phase === "yielding" && manual.replica === candidate.id)
-    );
+    const { status } = this.state;
+    return this.isOver || (candidate.linkUp && status.kind === "yielding" && status.to === candidate.id);
   }
 
   #fail({ candidate }: Attempt, reason: string): void {

@@ -155,7 +155,7 @@ export function createPersistence(lower: LowerLayers): PersistenceLayer {
   links.connect(blocking, "snapshots", snapshots);
   links.connect(admission, "snapshots", snapshots);
   links.connect(preparations, "slotFlushes", slotFlushes);
-  links.declare(aof, "onSyncStart", "onSynced", "currentPosition", "currentAckState", "bus");
+  links.declare(aof, "onSyncStart", "onSynced", "currentAckState", "bus");
   links.declare(persistence, "currentHistory");
   return {
     keyspace,

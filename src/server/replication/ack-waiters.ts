@@ -56,7 +56,7 @@ export class AckWaiters {
 
   /**
    * Calls `run` when `isOnDisk` is true and all online replicas have everything logged so far, or on timeout;
-   * never inside the current batch. Its argument is true if `isOnDisk` and `cluster-write-acks` are met.
+   * never inside the current batch. Its argument is true if `isOnDisk` is, and the in-sync list has that much.
    */
   whenAcknowledged(withinMs: number, isOnDisk: () => boolean, run: (isAcknowledged: boolean) => void): void {
     const { backlog, changes, master } = this.parts;

@@ -6,7 +6,7 @@
 import { monotonicUs, nowMs, steadyMs } from "../../io/clock.ts";
 import { afterReplies } from "../../io/output/write-batch.ts";
 import { randomHex } from "../../io/random.ts";
-import type { InSyncReplicas } from "../../replication/in-sync-replicas.ts";
+import { awaitedNodes } from "../../cluster/failover/in-sync/list-changes.ts";
 import type { SnapshotSource } from "../../rdb/snapshot.ts";
 import { Emitter } from "../base/emitter.ts";
 import { isDataError } from "../persistence/load-errors.ts";
@@ -157,7 +157,7 @@ export class FullSyncScheduler {
       replId: state.history.replId,
       offset: backlog.end,
       database: role.isReplica ? state.streamDatabase : 0,
-      inSyncReplicas: this.#inSyncReplicas,
+      epoch: state.epoch,
       createdAtMs: nowMs(),
       mark: randomHex(20),
       rdbVersion: this.formats.versionFor(link),
@@ -165,17 +165,14 @@ export class FullSyncScheduler {
     };
   }
 
-  get #inSyncReplicas(): InSyncReplicas | undefined {
-    return this.parts.role.isReplica ? undefined : this.parts.state.commits.inSyncReplicas;
-  }
-
   /** Returns true if the start of the RDB and the backlog from its offset are both still available. */
   #canJoin(fullSync: FullSync, link: ReplicaLink): boolean {
-    const { replId, offset, inSyncReplicas, rdbVersion, source } = fullSync.origin;
+    const { replId, offset, rdbVersion, source } = fullSync.origin;
     if (rdbVersion !== this.formats.versionFor(link)) return false;
-    // The replica must not have acknowledged a write after the snapshot.
-    const isListed = inSyncReplicas?.sessions.has(link.member?.id ?? "") === true;
-    if (isListed || inSyncReplicas !== this.#inSyncReplicas) return false;
+    // A listed replica may have acknowledged a write after the snapshot, and could be elected without it.
+    const view = this.parts.state.cluster?.state;
+    if (view?.term !== undefined && link.member && awaitedNodes(view)?.includes(link.member.id) !== false)
+      return false;
     if (fullSync.links.some(({ isBackup }) => isBackup)) return false;
     if (!fullSync.isJoinable || source === NO_KEYS || replId !== this.parts.state.history.replId)
       return false;

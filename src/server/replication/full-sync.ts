@@ -8,7 +8,7 @@ import { Spool } from "../../io/disk.ts";
 import { RdbWriter } from "../../rdb/writer.ts";
 import { SharedBytes, type LogReader } from "../../log/shared-bytes.ts";
 import { Snapshot, type SnapshotSource } from "../../rdb/snapshot.ts";
-import { formatInSyncReplicas, type InSyncReplicas } from "../../replication/in-sync-replicas.ts";
+import { formatEpochRecord, NO_EPOCH } from "../../log/position.ts";
 import type { FullSyncReader, ReplicaLink } from "./replica-link.ts";
 import type { Memory } from "../../engine/memory.ts";
 import type { Rdb } from "../../engine/rdb.ts";
@@ -30,8 +30,8 @@ export interface FullSyncOrigin {
   readonly offset: number;
   /** The database that is selected in the stream at that offset. */
   readonly database: number;
-  /** The in-sync replicas last announced in the stream (`cluster-write-acks`). */
-  readonly inSyncReplicas: InSyncReplicas | undefined;
+  /** The epoch of the position at that offset. */
+  readonly epoch: number;
   readonly createdAtMs: number;
   /** The EOF mark: 40 random characters. */
   readonly mark: string;
@@ -64,7 +64,7 @@ export class FullSync {
     readonly origin: FullSyncOrigin,
   ) {
     const { functions, memory, rdb, state, storedCatalog } = parts;
-    const { replId, offset, database, inSyncReplicas, createdAtMs } = origin;
+    const { replId, offset, database, epoch, createdAtMs } = origin;
     const writer = new RdbWriter(
       (crc, bytes) => rdb.crc64(crc, bytes),
       (bytes) => this.bytes.write(bytes),
@@ -78,7 +78,7 @@ export class FullSync {
       controlRecords: [
         ...state.exports.controlRecords,
         ...parts.splitSlots.controlRecords,
-        ...(inSyncReplicas === undefined ? [] : [formatInSyncReplicas(inSyncReplicas)]),
+        ...(epoch === NO_EPOCH ? [] : [formatEpochRecord(epoch)]),
       ],
       libraries: functions.serializedLibraries,
       indexes: storedCatalog.indexes,

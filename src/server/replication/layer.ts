@@ -190,7 +190,6 @@ export function createReplication(lower: LowerLayers): ReplicationLayer {
     replica.onAofSynced();
     waiters.check();
   });
-  links.connect(aof, "currentPosition", () => position.forAnnotation());
   links.connect(aof, "currentAckState", () => ackState.current());
   links.connect(persistence, "currentHistory", () => {
     const history = position.forRdb();

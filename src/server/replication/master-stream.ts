@@ -3,7 +3,7 @@
 import { EXPIRED_ALIVE, EXPIRED_DELETED, EXPIRED_HIDDEN, STATE_KEEP_EXPIRED } from "../../../assembly/abi.ts";
 import type { SocketSource } from "../../io/transport/transport.ts";
 import type { Connection } from "../../io/sockets.ts";
-import { parseInSyncReplicas } from "../../replication/in-sync-replicas.ts";
+import { parseEpochRecord } from "../../log/position.ts";
 import type { ClientConnection } from "../connections/client.ts";
 import { createStreamClient } from "../execution/stream-client.ts";
 import type { Config } from "../../config/config.ts";
@@ -134,9 +134,9 @@ export class MasterStream {
       stopped: (what) => (this.#error ??= `the replication stream contains ${what}`),
       controlRecord: (text) => {
         storedCatalog.replay(text);
-        const inSyncReplicas = parseInSyncReplicas(text);
-        if (inSyncReplicas === undefined) state.controlRecordReceived.emit(client, text);
-        else state.adoptSet(inSyncReplicas);
+        const epoch = parseEpochRecord(text);
+        if (epoch === undefined) state.controlRecordReceived.emit(client, text);
+        else state.epoch = epoch;
       },
     });
     client.database = state.streamDatabase;

@@ -2,17 +2,18 @@
 // the chained replicas of a replica.
 import { RDB_VERSION_NEWEST } from "../../../assembly/rdb/format.ts";
 import type { Users } from "../../acl/users.ts";
+import { compareStamps, NO_STAMP, ownRecord } from "../../cluster/failover/in-sync/records.ts";
 import type { Client } from "../../commands/client.ts";
 import type { ReplicaSetting } from "../../commands/replication.ts";
 import { soon, steadyMs } from "../../io/clock.ts";
 import { DiskError } from "../../io/disk.ts";
 import {
-  EPOCHS_CAPABILITY,
   MASTER_CAPABILITY,
   MEMBER_CAPABILITY,
-  parseEpochs,
-  parseReplicaIdentity,
-} from "../../replication/in-sync-replicas.ts";
+  parseMember,
+  parseStamp,
+  STAMP_CAPABILITY,
+} from "../../replication/member-capabilities.ts";
 import { answerPsync, type PsyncRequest } from "../../replication/psync.ts";
 import { levelOfCapability } from "../../replication/peer-level.ts";
 import { PINNED_CAPABILITY } from "../../replication/rdb-support.ts";
@@ -69,13 +70,9 @@ export class ReplicationMaster {
     parts.fullSyncs.produced.on(() => this.flush());
   }
 
-  /** Replicas that count for `cluster-write-acks`: they are online and can be promoted. */
-  get eligibleReplicas(): readonly ReplicaLink[] {
-    const { cluster } = this.parts.state;
-    if (this.parts.role.isReplica || cluster === undefined) return [];
-    const counts = ({ member, phase }: ReplicaLink): boolean =>
-      phase === "online" && member !== undefined && cluster.isEligibleCandidate(member.id);
-    return [...this.#links.values()].filter(counts);
+  /** Returns true if the replica may have skipped a write: Redis and Valkey skip the commands that they do not know. */
+  mayLackWrite(link: ReplicaLink): boolean {
+    return this.parts.features.mayHaveSkipped(link);
   }
 
   /** Appends a command that is not a write to the stream. */
@@ -147,11 +144,11 @@ export class ReplicationMaster {
         if (fact.name.startsWith(PINNED_CAPABILITY))
           link.pinnedDatabases = Number(fact.name.slice(PINNED_CAPABILITY.length)) || 0;
         if (fact.name.startsWith(MEMBER_CAPABILITY))
-          link.member = parseReplicaIdentity(fact.name.slice(MEMBER_CAPABILITY.length));
+          link.member = parseMember(fact.name.slice(MEMBER_CAPABILITY.length));
         if (fact.name.startsWith(MASTER_CAPABILITY))
           link.masterId = fact.name.slice(MASTER_CAPABILITY.length);
-        if (fact.name.startsWith(EPOCHS_CAPABILITY))
-          link.epochs = parseEpochs(fact.name.slice(EPOCHS_CAPABILITY.length)) ?? link.epochs;
+        if (fact.name.startsWith(STAMP_CAPABILITY))
+          link.stamp = parseStamp(fact.name.slice(STAMP_CAPABILITY.length));
         break;
       }
       case "version":
@@ -210,12 +207,10 @@ export class ReplicationMaster {
     const client = connectionOf(caller);
     const link = this.#linkOf(client);
     fullSyncs.formats.requireLevel(link);
-    if (
-      link.member !== undefined &&
-      this.parts.state.cluster?.admitSync(link.member.id, link.epochs) === false
-    )
+    const view = this.parts.state.cluster?.state;
+    if (view && link.stamp && compareStamps(link.stamp, ownRecord(view) ?? NO_STAMP) > 0)
       throw new ReplyError(
-        "NOMASTERLINK Can't SYNC before more nodes of this shard have connected: one may have newer data",
+        "NOMASTERLINK Can't SYNC with a replica that may have newer data than this master",
       );
     const cut = this.parts.writeHold.takeCut(caller);
     const hasUsedOthers = databaseScope.hasUsedOthers || keys.pinned.inUse().length > 0;
@@ -263,7 +258,7 @@ export class ReplicationMaster {
       }
     }
     stats.totals.fullSyncs++;
-    this.#ensureBacklog();
+    this.ensureBacklog();
     let isDeferred = false;
     const onStarted = ({ replId, offset }: FullSyncOrigin): void => {
       features.onSyncStarted(link);
@@ -280,6 +275,7 @@ export class ReplicationMaster {
     isDeferred = true;
     link.afterReply(() => this.#pump(link));
     if (!link.rdbOnly && link.port !== 0) this.#beginStream();
+    this.acks.refresh();
   }
 
   /**
@@ -315,7 +311,7 @@ export class ReplicationMaster {
     const unlinked = cluster?.replicasOf(cluster.myself).filter(({ id }) => !linked.has(id)) ?? [];
     const ambiguous = new Set([0, ...unlinked.map((node) => node.replicationOffset)]);
     if (!ambiguous.has(backlog.end)) return;
-    this.#ensureBacklog();
+    this.ensureBacklog();
     this.restartBacklogTtl();
     while (ambiguous.has(backlog.end)) this.propagateControl(["PING"]);
     this.flush();
@@ -390,7 +386,7 @@ export class ReplicationMaster {
     this.parts.features.onClosed(link);
     link.onClosed(this.parts.backlog);
     this.#checkPinnedDatabases();
-    this.acks.onReplicaLost();
+    this.acks.refresh();
     this.parts.conditions.replicaLagChanged.emit();
   }
 
@@ -422,7 +418,7 @@ export class ReplicationMaster {
     }
     const backlogTtlMs = config.number("repl-backlog-ttl") * 1000;
     const hasExpired = backlogTtlMs > 0 && now - this.#lastReplicaAtMs > backlogTtlMs;
-    if (!hasReplicas && backlog.window > 0 && hasExpired) {
+    if (!hasReplicas && backlog.window > 0 && hasExpired && !this.acks.isWaiting) {
       // Later writes are not in any backlog, so a returning replica must not resync partially.
       backlog.window = 0;
       state.renewHistory();
@@ -461,7 +457,7 @@ export class ReplicationMaster {
   }
 
   /** Starts the backlog under a new ID, because earlier writes are in no history that a replica knows. */
-  #ensureBacklog(): void {
+  ensureBacklog(): void {
     const { backlog, config, state } = this.parts;
     if (backlog.window > 0) return;
     state.renewHistory();

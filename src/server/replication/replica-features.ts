@@ -124,7 +124,9 @@ export class ReplicaFeatures {
   }
 
   onSyncStarted(link: ReplicaLink): void {
-    const lacking = this.#unannounced(link).filter((each) => each.isInData?.(this.parts) !== true);
+    const isInFullSync = (each: Feature): boolean =>
+      link.phase !== "online" && each.isInData?.(this.parts) === true;
+    const lacking = this.#unannounced(link).filter((each) => !isInFullSync(each));
     if (lacking.length > 0) this.#lacking.set(link, lacking);
     this.#updateGate();
   }
@@ -139,6 +141,15 @@ export class ReplicaFeatures {
     return this.#isOn
       ? this.#lacking.get(link)?.find((each) => each.isInData?.(this.parts))?.text
       : undefined;
+  }
+
+  /**
+   * Returns true if the replica may have skipped a write since its sync. That takes data that arrives unchecked, or
+   * `repl-check-commands no`. That directive is believed for Redis 8, which usually includes the modules.
+   */
+  mayHaveSkipped(link: ReplicaLink): boolean {
+    if (link.isRedis8 && !this.#isOn) return false;
+    return this.#lacking.get(link)?.some((each) => each.isInData?.(this.parts)) === true;
   }
 
   /** Returns the error for the current request if a replica may skip it. */

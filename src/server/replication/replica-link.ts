@@ -3,12 +3,13 @@
 //   handshake -> waiting -> transferring -> awaitingAck -> online
 //       '----------------- (partial resync) ----------------^
 import type { User } from "../../acl/users.ts";
-import type { KnownEpochs } from "../../cluster/state/failover.ts";
+import { PROTOCOL_LEVEL } from "../../base/protocol-level.ts";
+import type { Member, Stamp } from "../../cluster/state/in-sync.ts";
 import { soon } from "../../io/clock.ts";
 import type { Backlog } from "../../replication/backlog.ts";
 import type { LogReader } from "../../log/shared-bytes.ts";
-import type { ConnectedReplica, ReplicaIdentity } from "../../replication/in-sync-replicas.ts";
 import { LinkSilence } from "../../replication/link-silence.ts";
+import { ReplicaPace } from "../../replication/replica-pace.ts";
 import type { ClientConnection } from "../connections/client.ts";
 import type { Totals } from "../base/stats.ts";
 import type { Challenge } from "./replica-proofs.ts";
@@ -39,7 +40,7 @@ export interface FullSyncReader {
   readonly isWaiting: boolean;
 }
 
-export class ReplicaLink implements ConnectedReplica {
+export class ReplicaLink {
   phase: "handshake" | "waiting" | "transferring" | "awaitingAck" | "online" = "handshake";
   port = 0;
   address = "";
@@ -60,11 +61,11 @@ export class ReplicaLink implements ConnectedReplica {
   /** What the full sync has required of the replica, until the first acknowledgement. */
   unacknowledged: { readonly rdbVersion: number; readonly mayLackTypes: boolean } | undefined;
   /** Set if the replica is a slotmesh cluster node. */
-  member: ReplicaIdentity | undefined;
+  member: Member | undefined;
   /** The node ID that the replica expects its master to have, if it sent one. */
   masterId: string | undefined;
-  /** Only a replica with `cluster-write-acks` reports epochs. */
-  epochs: KnownEpochs = { listEpoch: 0, masterEpoch: 0 };
+  /** The latest record of the shard that the replica knew of in its handshake. */
+  stamp: Stamp | undefined;
   /** Set if the replica has sent REPLCONF CHALLENGE. */
   challenge: Challenge | undefined;
   rdbOnly = false;
@@ -75,6 +76,11 @@ export class ReplicaLink implements ConnectedReplica {
   /** The end of the backlog at a partial resync. Earlier bytes take no memory beyond `repl-backlog-size`. */
   resyncedAtOffset = 0;
   ackOffset = 0;
+  /** Foreign replica: the acknowledged offset up to which it is known to have skipped no write. */
+  checkedOffset = 0;
+  /** True if the replica may have skipped a write that it has acknowledged. */
+  lacksWrite = false;
+  readonly pace = new ReplicaPace();
   /** The replication offset that the replica has fsynced to its AOF. */
   syncedOffset = 0;
   ackAtMs = 0;
@@ -108,6 +114,16 @@ export class ReplicaLink implements ConnectedReplica {
   /** A slotmesh replica reads every RDB version and every type that this node writes. */
   get isSlotmesh(): boolean {
     return this.protocolLevel !== undefined;
+  }
+
+  /** True for Redis, Valkey and the previous release, which acknowledge writes only on request. */
+  get isForeign(): boolean {
+    return (this.protocolLevel ?? 0) < PROTOCOL_LEVEL;
+  }
+
+  /** The offset up to which the replica counts as having the writes. */
+  get countedOffset(): number {
+    return this.isForeign ? this.checkedOffset : this.ackOffset;
   }
 
   get user(): User {

@@ -20,7 +20,7 @@ import { UnsupportedDataError } from "../../rdb/errors.ts";
 import { RdbReader } from "../../rdb/reader.ts";
 import { withSizeCheck } from "../../rdb/size-check.ts";
 import { OUT_OF_MEMORY } from "../../resp/errors.ts";
-import { type InSyncReplicas, parseInSyncReplicas } from "../../replication/in-sync-replicas.ts";
+import { NO_EPOCH, parseEpochRecord } from "../../log/position.ts";
 import type { ReceivedBase } from "../persistence/aof/received-base.ts";
 import { describeDataError, isDataError } from "../persistence/load-errors.ts";
 import { StepPacer } from "../base/step-pacer.ts";
@@ -72,13 +72,11 @@ export class ReplicaLoader {
   /** When the old data was deleted; undefined while it is still in place. */
   #replacedAtMs: number | undefined;
   readonly #hadData: boolean;
-  /** The master's data includes every acknowledged write, so a complete replica stays complete. */
-  readonly #wasComplete: boolean;
   #isOver = false;
   /** slotmesh and Valkey state an older version of Redis. */
   #isFromRedis8 = false;
   #streamDatabase = 0;
-  #inSyncReplicas: InSyncReplicas | undefined;
+  #epoch = NO_EPOCH;
   #loadedBytes = 0;
   #spooledBytes = 0;
   readonly #sink: KeyspaceSink;
@@ -94,8 +92,7 @@ export class ReplicaLoader {
     private readonly onEnded: (event: ReplicaEvent) => void,
   ) {
     const { aof, functions, keyspace, persistence, state, stats, storedCatalog } = parts;
-    this.#hadData = keyspace.keys.databases.total() > 0 || state.inSyncReplicas !== undefined;
-    this.#wasComplete = state.isComplete;
+    this.#hadData = keyspace.keys.databases.total() > 0 || state.epoch !== NO_EPOCH;
     if (!this.#hadData) state.historyStatus = "lost";
     this.#pacer = new StepPacer(stats, WORK_US);
     this.#aofBase = aof.receiveBase();
@@ -180,7 +177,7 @@ export class ReplicaLoader {
   }
 
   #onControlRecord(text: string): void {
-    this.#inSyncReplicas ??= parseInSyncReplicas(text);
+    this.#epoch = parseEpochRecord(text) ?? this.#epoch;
     const record = parseControlRecord(text);
     if (record?.type === "leaving") this.parts.state.exports.markLeaving(record.slots, record.target);
     if (record?.type === "stale") this.parts.state.exports.onStaleRecord(record.slots);
@@ -225,7 +222,7 @@ export class ReplicaLoader {
     this.#attempt(() => this.#reader.finish());
     if (this.#isOver) return;
     state.streamDatabase = this.#streamDatabase;
-    state.adoptSet(this.#inSyncReplicas, this.#wasComplete);
+    state.epoch = this.#epoch;
     changes.sinceSave += keyspace.keys.databases.total(); // the keys are only in memory, so they count for `save`
     state.historyStatus = replId === undefined ? "lost" : "valid";
     state.restored = undefined;

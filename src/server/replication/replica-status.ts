@@ -6,6 +6,7 @@ import { steadyMs } from "../../io/clock.ts";
 import type { Backlog } from "../../replication/backlog.ts";
 import type { ReplicaMachine } from "../../replication/replica.ts";
 import type { Field } from "../../resp/info-fields.ts";
+import { inSyncFields } from "./in-sync-fields.ts";
 import type { ReplicationMaster } from "./master.ts";
 import type { ReplicaLink } from "./replica-link.ts";
 import type { ReplicationState } from "./state.ts";
@@ -41,7 +42,7 @@ export const replicaStatus = ({ ip, port, phase, ackOffset, ackAtMs }: ReplicaLi
 });
 
 export function replicationFields(
-  { failover, hasHistory, history, mayDifferFromStream }: ReplicationState,
+  { cluster, epoch, failover, hasHistory, history, mayDifferFromStream }: ReplicationState,
   { listedReplicas: replicas, goodCount, types }: ReplicationMaster,
   machine: ReplicaMachine,
   backlog: Backlog,
@@ -72,6 +73,7 @@ export function replicationFields(
     ["repl_backlog_size", config.number("repl-backlog-size")],
     ["repl_backlog_first_byte_offset", isActive ? backlog.start + 1 : 0],
     ["repl_backlog_histlen", isActive ? backlog.end - backlog.start : 0],
+    ...(cluster === undefined ? [] : inSyncFields(cluster.state, epoch)),
   ];
 }
 

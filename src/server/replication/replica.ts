@@ -1,19 +1,26 @@
 // The replica side: runs the state machine of src/replication/replica.ts on a socket to the master.
 import { DEFAULT_USER, type Users } from "../../acl/users.ts";
 import { bytesOf } from "../../base/byte-text.ts";
-import { knownEpochs } from "../../cluster/failover/write-acks/rivals.ts";
+import {
+  compareStamps,
+  isMasterDeposed,
+  NO_STAMP,
+  ownRecord,
+} from "../../cluster/failover/in-sync/records.ts";
 import { isIdentified } from "../../cluster/links.ts";
 import type { Client } from "../../commands/client.ts";
 import type { Config } from "../../config/config.ts";
 import { monotonicUs, steadyMs } from "../../io/clock.ts";
 import { contained } from "../../io/fault-domain.ts";
+import { randomHex } from "../../io/random.ts";
 import { reasonOf } from "../../io/reason.ts";
 import type { Log } from "../../io/serving/log.ts";
 import { connect, type Connection } from "../../io/sockets.ts";
 import { CHUNK_BYTES, TIME_SLICE_US } from "../../io/transport/connection.ts";
 import type { SocketSource } from "../../io/transport/transport.ts";
 import type { Backlog } from "../../replication/backlog.ts";
-import { formatEpochs, formatReplicaIdentity } from "../../replication/in-sync-replicas.ts";
+import { formatMember, formatStamp } from "../../replication/member-capabilities.ts";
+import { NO_EPOCH } from "../../log/position.ts";
 import type { ReplicaEffect, ReplicaEvent } from "../../replication/replica-events.ts";
 import { ReplicaMachine } from "../../replication/replica.ts";
 import { encodeRequest } from "../../resp/encode.ts";
@@ -62,8 +69,6 @@ export class ReplicationReplica {
   readonly machine: ReplicaMachine;
   /** Emitted with the reply to `PSYNC ... FAILOVER`. `refusal` is undefined if the target accepted. */
   readonly failoverReplied = new Emitter<[refusal: string | undefined]>();
-  /** Set by the cluster to stop acknowledgements while another replica may be promoted. */
-  isFenced = false;
   /** Set once the master has sent a challenge on the current link. */
   #prover: Prover | undefined;
   /** Since the current master was set. */
@@ -90,7 +95,8 @@ export class ReplicationReplica {
     // An ACK must not cover writes that `appendfsync always` has not stored. Once the link has a client, its
     // ACKs wait for the next fsync like any reply.
     const suppressesAcks = (): boolean =>
-      this.isFenced || (stream.client === undefined ? aof.isBehind : aof.lacksBase);
+      (stream.client === undefined ? aof.isBehind : aof.lacksBase) ||
+      (state.cluster !== undefined && isMasterDeposed(state.cluster.state));
     const isReading = (): boolean =>
       this.#connection?.isPaused !== true && (stream.client?.state ?? READY) === READY;
     const bytesIfSet = (value: string): Uint8Array | undefined => (value === "" ? undefined : bytesOf(value));
@@ -131,7 +137,7 @@ export class ReplicationReplica {
         return config.number("repl-timeout") * 1000;
       },
       get member() {
-        return state.cluster && formatReplicaIdentity(state.cluster.id, state.session);
+        return state.cluster && formatMember({ id: state.cluster.id, session: state.session });
       },
       get pinnedDatabases() {
         return config.flag("cluster-pinned-databases") ? config.number("databases") - 1 : undefined;
@@ -139,9 +145,11 @@ export class ReplicationReplica {
       get masterId() {
         return state.masterId;
       },
-      get epochs() {
-        const view = state.cluster?.state;
-        return view !== undefined && view.options.writeAcks > 0 ? formatEpochs(knownEpochs(view)) : undefined;
+      get stamp() {
+        const record = (state.cluster && ownRecord(state.cluster.state)) ?? NO_STAMP;
+        const data = { epoch: state.epoch, version: 0 };
+        const latest = compareStamps(record, data) > 0 ? record : data;
+        return latest.epoch < 0 ? undefined : formatStamp(latest);
       },
       get isMasterUnidentified() {
         const node = state.cluster?.state.nodes.get(state.masterId ?? "");
@@ -152,7 +160,7 @@ export class ReplicationReplica {
         if (node === undefined || !isReading()) return undefined;
         return { atMs: node.replicationOffsetAtMs, offset: node.replicationOffset };
       },
-      get isFenced() {
+      get suppressesAcks() {
         return suppressesAcks();
       },
       get isFailingOver() {
@@ -289,6 +297,8 @@ export class ReplicationReplica {
   }
 
   #connect(host: string, port: number): void {
+    const { state } = this.parts;
+    if (!state.hasHistory) state.session = randomHex(4); // the in-sync list may name this process with its former data
     this.link.onConnecting();
     const attempt = ++this.#attempt;
     const refused = contained((error: unknown) => {
@@ -410,14 +420,19 @@ export class ReplicationReplica {
       this.#reportedZeroOffset = false;
       state.changed.emit();
     }
-    if (state.inSyncReplicas !== undefined) aof.annotateAckState(); // the ACK then waits for this annotation too
+    if (state.epoch !== NO_EPOCH) aof.annotateAckState(); // the ACK then waits for this annotation too
     if (this.#mustAcknowledge) {
       this.#mustAcknowledge = false;
       this.#getAckOffset = backlog.end;
       this.#sendAck();
-    } else if (state.inSyncReplicas !== undefined) {
+    } else if (state.epoch !== NO_EPOCH && this.#isAwaited) {
       this.feed({ type: "acknowledge" }); // the master's clients are waiting for this ACK
     }
+  }
+
+  get #isAwaited(): boolean {
+    const view = this.parts.state.cluster?.state;
+    return view !== undefined && (view.options.writeAcks > 0 || ownRecord(view)?.isBinding !== false);
   }
 
   #sendAck(): void {

@@ -138,7 +138,7 @@ export class NodeReplication implements Replication {
     if (this.master.isReplicaOfOtherNode(client))
       return "NOMASTERLINK Can't SYNC with the replica of another node";
     if (this.failover.isRunning) return "NOMASTERLINK Can't SYNC while failing over";
-    if (this.state.cluster?.state.recovery !== undefined)
+    if (this.state.cluster?.state.status.kind === "recovering")
       return "NOMASTERLINK Can't SYNC while recovering from a restart: a replica may have newer data";
     const isLinkDown = this.parts.conditions.isMasterLinkDown.value;
     return isLinkDown ? "NOMASTERLINK Can't SYNC while not connected with my master" : undefined;

@@ -81,7 +81,6 @@ export class RoleTransitions {
   becomeMaster(): void {
     const { backlog, config, databases, master, memory, replica, role, state } = this.parts;
     if (role.isReplica) {
-      const wasOnline = replica.machine.isOnline;
       replica.feed({ type: "stop" });
       backlog.isReplicating = false;
       memory.setU32(STATE_KEEP_EXPIRED, EXPIRED_DELETED);
@@ -91,7 +90,6 @@ export class RoleTransitions {
       state.restored = undefined;
       backlog.forgetDatabase();
       databases.finishLoad();
-      if (wasOnline) master.acks.awaitReplicas();
       master.acks.onPromoted();
       master.restartBacklogTtl();
       config.recordMaster(undefined);

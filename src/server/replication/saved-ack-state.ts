@@ -1,7 +1,6 @@
-// Carries a node's list of in-sync replicas and its offset across a crash, in the AOF (log/aof-ack-state.ts) or
-// the RDB file. replication/ack-text.ts has the format.
-import { type AckState, MAX_ACK_TEXT_BYTES } from "../../log/aof-ack-state.ts";
-import { formatAckText, parseAckText } from "../../replication/ack-text.ts";
+// Carries a node's position across a restart, in the AOF (log/aof-ack-state.ts) or the RDB file.
+import type { AckState } from "../../log/aof-ack-state.ts";
+import { formatSavedEpoch, NO_EPOCH, parseSavedEpoch } from "../../log/position.ts";
 import type { MasterStream } from "./master-stream.ts";
 import type { SavedPosition } from "./saved-position.ts";
 import type { ReplicationState } from "./state.ts";
@@ -25,30 +24,24 @@ export class SavedAckState {
   /** Returns undefined while the offset does not match the data. */
   current(): AckState | undefined {
     const { position, state, stream } = this.parts;
-    const { cluster, inSyncReplicas, isComplete } = state;
+    const { cluster, epoch } = state;
     if (!this.isRestored || stream.isApplying) return undefined;
-    if (cluster === undefined || inSyncReplicas === undefined || !state.hasHistory) return NO_STATE;
+    if (cluster === undefined || epoch === NO_EPOCH || !state.hasHistory) return NO_STATE;
     const view = cluster.state;
-    const durabilityId = (isComplete ? view.durabilityId : undefined) ?? "-";
-    const inputs = [inSyncReplicas, durabilityId, view.shardMasterOf(view.myself)?.shardId];
-    if (this.#cached?.inputs.every((input, i) => input === inputs[i]) !== true) {
-      const text = formatAckText({ shardId: view.shardIdOf(view.myself), durabilityId, inSyncReplicas });
-      this.#cached = { inputs, text: text.length <= MAX_ACK_TEXT_BYTES ? text : "" };
-    }
+    const master = view.shardMasterOf(view.myself);
+    const inputs = [epoch, master, master?.shardId];
+    if (this.#cached?.inputs.every((input, i) => input === inputs[i]) !== true)
+      this.#cached = { inputs, text: formatSavedEpoch({ shardId: view.shardIdOf(view.myself), epoch }) };
     return { text: this.#cached.text, offset: position.offset, exports: state.exports };
   }
 
-  /**
-   * Adopts the list of the loaded files. Returns false if there is none, or if it does not apply.
-   * @param isFromAof false for a snapshot, which lacks the later writes
-   */
-  restore(text: string | undefined, isFromAof: boolean): boolean {
+  /** Adopts the epoch of the loaded files. Returns false if they have none, or are from another shard. */
+  restore(text: string | undefined): boolean {
     const { state } = this.parts;
     const view = state.cluster?.state;
-    if (text === undefined || view === undefined || view.options.writeAcks === 0) return false;
-    const saved = parseAckText(text);
-    if (saved === undefined || saved.shardId !== view.shardIdOf(view.myself)) return false;
-    state.adoptSet(saved.inSyncReplicas, isFromAof && saved.durabilityId === view.durabilityId);
+    const saved = parseSavedEpoch(text ?? "");
+    if (saved === undefined || saved.shardId !== view?.shardIdOf(view.myself)) return false;
+    state.epoch = saved.epoch;
     return true;
   }
 }

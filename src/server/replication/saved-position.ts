@@ -1,7 +1,7 @@
 // Carries a node's place in the replication history across a restart: decides whether the data on disk has
 // such a place, and restores it after loading. A saved position means only that the files contain that history up to
 // that offset, which stays true whatever other nodes do meanwhile.
-import type { DataPosition } from "../../cluster/state/failover.ts";
+import type { DataPosition } from "../../cluster/options.ts";
 import type { DatabaseScope } from "../../commands/databases.ts";
 import type { Config } from "../../config/config.ts";
 import { randomHex } from "../../io/random.ts";
@@ -12,8 +12,7 @@ import { isDatabase, type KeyspaceParts } from "../../rdb/keyspace-sink.ts";
 import { stagingName } from "../../rdb/staging-databases.ts";
 import type { RdbOrigin } from "../../rdb/writer.ts";
 import type { Backlog } from "../../replication/backlog.ts";
-import { NO_ID } from "../../replication/history.ts";
-import type { InSyncReplicas } from "../../replication/in-sync-replicas.ts";
+import { NO_EPOCH } from "../../log/position.ts";
 import type { NodeRole } from "../base/role.ts";
 import type { Stats } from "../base/stats.ts";
 import { MAX_SAVED_BACKLOG_BYTES, type ReplicationPosition } from "../persistence/aof/position-file.ts";
@@ -41,8 +40,8 @@ export class SavedPosition {
   #isRestoredAsReplica = false;
   /** The position of the files that this process has loaded. */
   #loaded: StreamPosition | undefined;
-  /** The list in the files of a node that has started as a master, until it is demoted. */
-  #loadedList: InSyncReplicas | undefined;
+  /** True from a start as a master until this node serves clients or is demoted. */
+  #isRestartedMaster = true;
 
   constructor(private readonly parts: SavedPositionParts) {}
 
@@ -61,9 +60,11 @@ export class SavedPosition {
    * its files look as new as those of a replica.
    */
   get offset(): number {
-    const { backlog, role, state } = this.parts;
-    const isRecovering = state.cluster?.state.recovery !== undefined && !role.isReplica;
-    return isRecovering ? (this.#loaded?.offset ?? 0) : backlog.end;
+    return this.#isRecoveringFromRestart ? (this.#loaded?.offset ?? 0) : this.parts.backlog.end;
+  }
+
+  get #isRecoveringFromRestart(): boolean {
+    return this.#isRestartedMaster && this.parts.state.cluster?.state.status.kind === "recovering";
   }
 
   /** Returns the position for the AOF of a node that is stopping; undefined if it has none or is in doubt. */
@@ -86,21 +87,19 @@ export class SavedPosition {
     };
   }
 
-  /** Returns the position for an annotation in the AOF. Only a cluster master with replicas needs one. */
-  forAnnotation(): StreamPosition | undefined {
-    const { backlog, state } = this.parts;
-    if (state.cluster?.state.solo !== false || !backlog.wantsRecords) return undefined;
-    return { replId: state.history.replId, offset: backlog.end };
+  /** Returns what a recovering master and the other nodes of its shard compare. */
+  forComparison(): DataPosition {
+    const { backlog, keyspace, state } = this.parts;
+    const hasKeys = keyspace.keys.databases.total() > 0;
+    if (this.#isRecoveringFromRestart) return { epoch: state.epoch, offset: this.offset, hasKeys };
+    if (!state.hasHistory) return { epoch: NO_EPOCH, offset: 0, hasKeys };
+    // The keys of a master's first full sync can have offset 0, but are more than an empty master has.
+    return { epoch: state.epoch, offset: Math.max(backlog.findLastWrite(), hasKeys ? 1 : 0), hasKeys };
   }
 
-  /** Returns what a restarted master and its replicas compare. */
-  forComparison(): DataPosition {
-    const { backlog, keyspace, role, state } = this.parts;
-    const hasKeys = keyspace.keys.databases.total() > 0;
-    if (!role.isReplica) return { replId: NO_ID, offset: 0, ...this.#loaded, hasKeys };
-    // The keys of a master's first full sync have offset 0, but are more than an empty master has.
-    const offset = Math.max(backlog.findLastWrite(), hasKeys ? 1 : 0);
-    return { replId: state.history.replId, offset, hasKeys };
+  /** Call when the cluster's view has changed. */
+  onRoutesChanged(): void {
+    this.#isRestartedMaster &&= this.parts.state.cluster?.state.status.kind === "recovering";
   }
 
   /** Returns why a replay of the AOF may not give the state that the stream has at the current offset. */
@@ -164,21 +163,20 @@ export class SavedPosition {
     state.streamDatabase = database;
     this.#isRestoredAsReplica = !isMaster;
     if (!isMaster) return;
-    this.#loadedList = state.inSyncReplicas;
     master.acks.onPromoted();
     state.history.shift(randomHex(20), offset);
   }
 
   /**
-   * Call before this node becomes a replica. A restarted master that has announced no list has acknowledged no write.
-   * It returns to the offset of its files, because the deletions that it has logged must not count in an election.
+   * Call before this node becomes a replica. A restarted master that has not served returns to the offset of its files,
+   * because the deletions that it has logged must not count in a comparison.
    */
   onDemoting(): void {
-    const { backlog, state } = this.parts;
-    const hasLoadedList = this.#loadedList !== undefined && this.#loadedList === state.inSyncReplicas;
-    this.#loadedList = undefined;
-    if (!hasLoadedList || backlog.end === this.#loaded!.offset) return;
-    backlog.restart(this.#loaded!.offset);
+    const { backlog, role, state } = this.parts;
+    const hasNotServed = this.#isRestartedMaster && !role.isReplica && state.epoch !== NO_EPOCH;
+    this.#isRestartedMaster = false;
+    if (!hasNotServed || this.#loaded === undefined || backlog.end === this.#loaded.offset) return;
+    backlog.restart(this.#loaded.offset);
     state.renewHistory();
     state.restored = undefined;
   }
@@ -202,7 +200,7 @@ export class SavedPosition {
   get mayBeReplaced(): boolean {
     const { backlog, state } = this.parts;
     const view = state.cluster?.state;
-    if (view?.recovery !== undefined) return true;
+    if (view?.status.kind === "recovering") return true;
     return state.restored?.offset === backlog.end && view?.isCurrent === false && view.nodes.size > 1;
   }
 }

@@ -1,24 +1,17 @@
 // The state that the master side and the replica side share, and the interfaces to the higher layers.
 import type { IndexBuildState, NodeId } from "../../cluster/bus/message.ts";
 import type { ClusterState } from "../../cluster/state.ts";
-import type { KnownEpochs } from "../../cluster/state/failover.ts";
 import type { Client } from "../../commands/client.ts";
 import { randomHex } from "../../io/random.ts";
 import { History } from "../../replication/history.ts";
-import { CommitTracker, type InSyncReplicas, isInSync } from "../../replication/in-sync-replicas.ts";
+import { NO_EPOCH } from "../../log/position.ts";
 import { Emitter } from "../base/emitter.ts";
 
 export interface ClusterMembership {
   readonly id: NodeId;
   readonly state: Readonly<ClusterState>;
-  /** Makes the current state survive a power failure. Returns false if nodes.conf cannot be saved. */
-  syncToDisk(): boolean;
-  /** See ClusterState. */
-  isPossibleCandidate(id: NodeId): boolean;
-  /** Returns true if the node is a possible candidate and is not barred from failover. */
-  isEligibleCandidate(id: NodeId): boolean;
-  /** Records a replica's request for a sync. Returns false if the replica must try again later. */
-  admitSync(id: NodeId, epochs: KnownEpochs): boolean;
+  /** Notifies the cluster state machine of a change that cannot wait for the next tick. */
+  reportReplication(): void;
 }
 
 /** The progress of the search indexes. See IndexMaintenance. */
@@ -66,18 +59,10 @@ export class ReplicationState {
   restored: { readonly replId: string; readonly offset: number } | undefined;
   /** On a replica, the database that is selected in the master's stream. */
   streamDatabase = 0;
-  /** The last set in this node's data; undefined if the shard requires no acknowledgements. */
-  inSyncReplicas: InSyncReplicas | undefined;
-  /** True if this node has every write that it has acknowledged (see cluster/failover/write-acks/eligibility.ts). */
-  isComplete = false;
-  /** On a master, the in-sync replicas and the offset that they have acknowledged. */
-  readonly commits = new CommitTracker(
-    () => this.cluster?.id,
-    (id) => this.cluster?.isPossibleCandidate(id) === true,
-    () => this.cluster?.state.myself.configEpoch ?? 0,
-  );
-  /** Identifies this process: a restarted replica may have lost writes that it acknowledged. */
-  readonly session = randomHex(4);
+  /** The epoch of this node's position (log/position.ts). */
+  epoch = NO_EPOCH;
+  /** Identifies this process with its present data, in the in-sync list. */
+  session = randomHex(4);
   /** The state of the FAILOVER command, as INFO prints it. */
   failover: "no-failover" | "waiting-for-sync" | "failover-in-progress" = "no-failover";
 
@@ -95,18 +80,6 @@ export class ReplicationState {
     return this.cluster?.state.myself.masterId ?? undefined;
   }
 
-  /** True if the last set lists this process. */
-  get isInSync(): boolean {
-    const { cluster, session } = this;
-    return cluster !== undefined && isInSync(this.inSyncReplicas, { id: cluster.id, session });
-  }
-
-  /** Records a set that has become part of this node's data. */
-  adoptSet(inSyncReplicas: InSyncReplicas | undefined, isComplete = this.isComplete): void {
-    this.inSyncReplicas = inSyncReplicas?.requiredAcks === 0 ? undefined : inSyncReplicas;
-    this.isComplete = this.inSyncReplicas !== undefined && (isComplete || this.isInSync);
-  }
-
   /** Starts a history that no other node shares. */
   renewHistory(): void {
     this.history.renew(randomHex(20));
@@ -114,7 +87,7 @@ export class ReplicationState {
 
   /** Records that the data no longer matches its history. */
   forgetHistory(isReplica: boolean): void {
-    this.adoptSet(undefined);
+    this.epoch = NO_EPOCH;
     if (isReplica) this.historyStatus = "lost";
     else this.renewHistory();
   }

@@ -1,30 +1,34 @@
-// `cluster-write-acks` as a condition of the reply barrier: a reply waits until enough replicas have the data
-// that it may reveal. It applies to a client from its first key access on, so monitoring clients never wait.
-// src/replication/in-sync-replicas.ts decides which replicas count, and
-// src/cluster/failover/write-acks/eligibility.ts decides which of them may be promoted.
-import { every, monotonicMs, soon, steadyMs, type Timer } from "../../io/clock.ts";
-import { isSuspectedOrFailed } from "../../cluster/node.ts";
-import { formatInSyncReplicas, type CommitTracker } from "../../replication/in-sync-replicas.ts";
-import type { Part } from "../../resp/encode.ts";
+// The in-sync list as a condition of the reply barrier: a reply waits until every awaited replica has the data that it may
+// reveal. The condition applies to a client from its first key access on, so monitoring clients never wait.
+// cluster/failover/in-sync/ decides on the list, from the progress that this class reports.
+import type { NodeId } from "../../cluster/bus/message.ts";
+import { awaitedNodes, mayList } from "../../cluster/failover/in-sync/list-changes.ts";
+import { lists, ownRecord } from "../../cluster/failover/in-sync/records.ts";
+import type { ClusterState } from "../../cluster/state.ts";
+import { NO_SESSION, type ReplicaProgress } from "../../cluster/state/in-sync.ts";
+import { ACKS_WITH_ASYNC, ACKS_WITHOUT_CLUSTER, type Config } from "../../config/config.ts";
+import { ConfigError } from "../../config/kinds.ts";
+import { soon, steadyMs } from "../../io/clock.ts";
+import type { Backlog } from "../../replication/backlog.ts";
+import { CommittedOffset } from "../../replication/committed-offset.ts";
+import { formatEpochRecord, NO_POSITION, type Position } from "../../log/position.ts";
+import type { Conditions } from "../base/conditions.ts";
 import type { NodeRole } from "../base/role.ts";
 import type { ClientConnection } from "../connections/client.ts";
 import type { Clients } from "../connections/clients.ts";
-import type { Conditions } from "../base/conditions.ts";
 import type { ReplyBarrier, ReplyCondition, ReplyQueue } from "../connections/reply-barrier.ts";
-import { ACKS_WITHOUT_CLUSTER, type Config } from "../../config/config.ts";
-import { ConfigError } from "../../config/kinds.ts";
-import type { Pauses } from "../writes/pauses.ts";
-import type { Changes } from "../writes/changes.ts";
-import type { Backlog } from "../../replication/backlog.ts";
 import type { NodeAof } from "../persistence/aof/aof.ts";
-import type { ReplicationState } from "./state.ts";
+import type { Changes } from "../writes/changes.ts";
+import type { Pauses } from "../writes/pauses.ts";
+import { DiskWatch } from "./disk-watch.ts";
+import { linksByNode } from "./node-links.ts";
 import type { ReplicaLink } from "./replica-link.ts";
+import type { ReplicationState } from "./state.ts";
 
 /** The interval at which an idle replica sends ACKs. */
 export const ACK_EVERY_MS = 1000;
-/** How long writes wait for replicas after a planned failover, before they are rejected. */
-const ATTACH_TIMEOUT_MS = 500;
-const ATTACH_POLL_MS = 5;
+/** A longer gap between two refreshes, or a longer fsync, is a stall of this master. No replica is blamed for it. */
+const STALL_MS = 700;
 
 export interface WriteAcksParts {
   readonly aof: NodeAof;
@@ -39,68 +43,90 @@ export interface WriteAcksParts {
   readonly state: ReplicationState;
 }
 
+interface Master {
+  readonly replicas: readonly ReplicaLink[];
+  /** Returns true if the replica may have skipped a write. */
+  mayLackWrite(link: ReplicaLink): boolean;
+  ensureBacklog(): void;
+  requestAcks(): void;
+  flush(): void;
+}
+
 export class WriteAcks implements ReplyCondition {
-  #requiredAcks = 0;
-  readonly #writes: CommitTracker;
+  readonly disk: DiskWatch;
+  readonly #committed = new CommittedOffset();
   readonly #replies: ReplyQueue;
+  #links: ReadonlyMap<NodeId, ReplicaLink> = new Map();
+  /** The nodes that a write waits for. Undefined while nothing may commit. */
+  #awaited: readonly NodeId[] | undefined = [];
+  /** The end of the control record with which this master has begun its epoch. */
+  #epochEnd = 0;
+  /** The progress that the cluster state machine has last been notified of. */
+  #reported = "";
+  #refreshedAtMs = 0;
+  /** The last write for which the foreign replicas have been sent a GETACK. */
+  #requestedFor = 0;
   #isScheduled = false;
   #isStopped = false;
-  /** Set while a promoted replica waits for its first replicas. */
-  #attachWait: { readonly untilMs: number; readonly timer: Timer } | undefined;
   /** The end of the backlog when `loggedWrites` first had this count. */
   #lastWrite = { count: 0, logEnd: 0 };
-  #replicaLostAtMs = 0;
-  /** Since when enough replicas have responded while commits wait for a member of an earlier set. */
-  #blockedSinceMs: number | undefined;
 
   constructor(
     private readonly parts: WriteAcksParts,
-    private readonly master: {
-      readonly eligibleReplicas: readonly ReplicaLink[];
-      flush(): void;
-      propagateControl(command: readonly Part[]): void;
-    },
+    private readonly master: Master,
   ) {
-    const { clients, config } = parts;
+    const { conditions, config } = parts;
+    this.disk = new DiskWatch(parts);
     this.#replies = parts.replyBarrier.acks;
-    this.#writes = parts.state.commits;
-    this.#requiredAcks = config.number("cluster-write-acks");
-    if (this.#requiredAcks > 0) this.parts.conditions.lacksAcksSinceMs.value = steadyMs();
-    clients.setAckCondition(this.#requiredAcks > 0 ? this : undefined);
-    config.onChange("cluster-write-acks", (requiredAcks) => {
-      if (requiredAcks > 0 && !config.flag("cluster-enabled")) throw new ConfigError(ACKS_WITHOUT_CLUSTER);
-      // Earlier replies did not wait.
-      if (this.#requiredAcks === 0) this.#writes.committedOffset = parts.backlog.end;
-      this.#requiredAcks = requiredAcks;
-      clients.setAckCondition(requiredAcks > 0 ? this : undefined);
-      this.refresh();
-    });
+    if (config.number("cluster-write-acks") > 0) conditions.lacksAcksSinceMs.value = steadyMs();
+    for (const name of ["cluster-write-acks", "async-replication"] as const)
+      config.onChange(name, () => {
+        if (config.number("cluster-write-acks") > 0) {
+          if (!config.flag("cluster-enabled")) throw new ConfigError(ACKS_WITHOUT_CLUSTER);
+          if (config.flag("async-replication")) throw new ConfigError(ACKS_WITH_ASYNC);
+        }
+        this.refresh();
+      });
+  }
+
+  /** True while a write that is made now would wait. */
+  get isWaiting(): boolean {
+    return this.#awaited?.length !== 0;
+  }
+
+  get committedPosition(): Position {
+    const { value } = this.#committed;
+    const hasEpoch = this.#epochEnd > 0 && value >= this.#epochEnd;
+    return hasEpoch
+      ? { epoch: this.parts.state.epoch, offset: this.#committed.lastWriteBefore(value) }
+      : NO_POSITION;
   }
 
   get #hasTooFewReplicas(): boolean {
     return this.parts.conditions.lacksAcksSinceMs.value !== undefined;
   }
 
-  /** True if only a failover can end the wait for a member of an earlier set. */
-  get isBlocked(): boolean {
-    return steadyMs() - (this.#blockedSinceMs ?? Infinity) > this.parts.config.number("cluster-node-timeout");
+  /** Returns true if the stream up to `offset` is committed, on as many replicas as `cluster-write-acks` requires. */
+  isAcknowledged(offset: number): boolean {
+    return !this.#hasTooFewReplicas && (!this.isWaiting || this.#committed.value >= offset);
   }
 
-  /** Returns true if the required number of replicas has acknowledged `offset`. */
-  isAcknowledged(offset: number): boolean {
-    if (this.#requiredAcks === 0) return true;
-    const acknowledging = this.master.eligibleReplicas.filter(({ ackOffset }) => ackOffset >= offset);
-    return acknowledging.length >= this.#requiredAcks && this.#writes.committedOffset >= offset;
+  progressOf(id: NodeId): ReplicaProgress | undefined {
+    const link = this.#links.get(id);
+    if (link === undefined) return undefined;
+    const { phase } = link.pace;
+    const session = link.member?.session ?? NO_SESSION;
+    return { session, phase: phase === "inSync" || phase === "lagging" ? phase : "catchingUp" };
   }
 
   isMet(): boolean {
-    const isSafe = !this.parts.changes.isInsideUnit && this.#isAllAcknowledged();
-    return isSafe || this.parts.conditions.areKeysUnavailable.value || this.parts.role.isReplica;
+    if (!this.isWaiting || this.parts.conditions.areKeysUnavailable.value) return true;
+    return !this.parts.changes.isInsideUnit && this.#isAllAcknowledged();
   }
 
   #isAllAcknowledged(): boolean {
     if (this.#hasTooFewReplicas) this.#exemptExpiries();
-    return this.#writes.committedOffset >= this.parts.backlog.end;
+    return !this.isWaiting || this.#committed.value >= this.parts.backlog.end;
   }
 
   /**
@@ -114,7 +140,7 @@ export class WriteAcks implements ReplyCondition {
       if (changes.isInsideUnit) return; // the unit may not be fully logged yet
       this.#lastWrite = { count: changes.loggedWrites, logEnd: backlog.end };
     }
-    this.#writes.skipNonWrites(this.#lastWrite.logEnd, backlog.end);
+    this.#committed.skip(Math.max(this.#lastWrite.logEnd, this.#epochEnd), backlog.end);
   }
 
   /** Seals the queued replies after the current batch, when all of its writes are logged. */
@@ -125,93 +151,150 @@ export class WriteAcks implements ReplyCondition {
       this.#isScheduled = false;
       this.parts.changes.flush();
       this.#replies.seal(this.parts.backlog.end);
+      this.#requestForeignAcks();
       this.#isAllAcknowledged();
-      this.#replies.release(this.#writes.committedOffset);
+      this.#commit();
     });
   }
 
   /** Declares that the stream contains no write from `from` to its end. */
   exempt(from: number): void {
-    if (this.#requiredAcks > 0) this.#writes.skipNonWrites(from, this.parts.backlog.end);
+    const { aof, backlog } = this.parts;
+    this.#committed.skip(from, backlog.end);
+    // After a crash, a foreign replica's offset would otherwise look as if it had later writes than the AOF.
+    if (this.#hasForeignLink) aof.annotateAckState(true);
+  }
+
+  get #hasForeignLink(): boolean {
+    for (const link of this.#links.values()) if (link.isForeign && link.pace.phase !== "lagging") return true;
+    return false;
+  }
+
+  /** A foreign replica sends an ACK only once per second, unless the stream asks for one. */
+  #requestForeignAcks(): void {
+    const lastWrite = this.#committed.lastWriteBefore(this.parts.backlog.end);
+    if (lastWrite === this.#requestedFor || this.parts.changes.isInsideUnit || !this.#hasForeignLink) return;
+    if (!this.parts.pauses.areWritesPaused) this.#requestedFor = lastWrite;
+    this.master.requestAcks();
   }
 
   acknowledged(link: ReplicaLink): void {
-    if (this.#requiredAcks === 0) return;
-    if (!this.#writes.isAnnounced(link)) this.refresh();
-    else this.#countAcks();
+    if (this.parts.role.isReplica || this.parts.state.cluster === undefined) return;
+    // A foreign replica acknowledges the commands that it has skipped too.
+    if (link.pace.phase === "inSync" && !link.isForeign) this.#commit();
+    else if (link.pace.phase !== "lagging" || link.ackAtMs - this.#refreshedAtMs > 10) this.refresh();
+    else this.#commit();
   }
 
-  #countAcks(): void {
-    if (!this.#writes.updateCommittedOffset(this.master.eligibleReplicas)) return;
-    this.#replies.release(this.#writes.committedOffset);
-    if (this.parts.conditions.areKeysUnavailable.value) this.#updateAvailability();
+  /** Releases the replies whose writes all awaited nodes have. */
+  #commit(): void {
+    const { backlog, conditions, state } = this.parts;
+    if (this.#awaited === undefined) return;
+    let offset = backlog.end;
+    for (const id of this.#awaited) {
+      const link = this.#links.get(id);
+      // The previous master has sent the data with which this epoch began.
+      const known = id === state.cluster!.state.term?.predecessor ? this.#epochEnd : 0;
+      offset = Math.min(offset, Math.max(known, link?.countedOffset ?? 0));
+    }
+    // A replica without the epoch's control record would lose a comparison with a node of an earlier epoch.
+    if (offset >= this.#epochEnd) this.#committed.advance(offset);
+    this.#replies.release(this.#committed.value);
+    if (conditions.areKeysUnavailable.value) this.#updateAvailability();
   }
 
-  onReplicaLost(): void {
-    this.#replicaLostAtMs = steadyMs();
-    this.refresh();
-  }
-
-  /** Called periodically, when a replica connects, and when a node's flags may have changed. */
+  /** Called periodically, when a replica connects or disconnects, and when the list or a node's flags may have changed. */
   refresh(): void {
-    const { aof, backlog, changes, pauses, state } = this.parts;
-    const isOff =
-      this.#requiredAcks === 0 && this.#writes.inSyncReplicas === undefined && !this.#hasTooFewReplicas;
-    const replicas = isOff ? [] : this.master.eligibleReplicas;
-    if (this.#attachWait !== undefined) {
-      if (replicas.length < this.#requiredAcks && monotonicMs() < this.#attachWait.untilMs) return;
-      this.#endAttachWait();
-    }
-    if (isOff || this.#isStopped || this.parts.role.isReplica) return;
-    const active = replicas.filter((link) => !this.#isSilent(link));
-    // The remaining replicas may have gone silent just before the other one disconnected.
-    const mayShrink =
-      active.filter(({ ackAtMs }) => ackAtMs > this.#replicaLostAtMs).length >= this.#requiredAcks;
-    const inSyncReplicas = this.#writes.nextSet(this.#requiredAcks, active, mayShrink);
-    const mayAnnounce = active.length > 0 && !pauses.areWritesPaused && !changes.isInsideUnit;
-    // Announce the in-sync replicas only after nodes.conf is fsynced: a restarted master asks the replicas
-    // that it finds there.
-    if (inSyncReplicas !== undefined && mayAnnounce && state.cluster?.syncToDisk() === true) {
-      this.master.propagateControl(["ECHO", formatInSyncReplicas(inSyncReplicas)]);
-      this.#writes.onAnnounced(inSyncReplicas, active, backlog.end);
-      state.adoptSet(inSyncReplicas, true);
-      aof.annotateAckState();
-      // A complete master that restarts must know every set that a replica has.
-      if (state.cluster.state.options.syncsAckedWrites === true && aof.state === "on") aof.writer.finish();
-      this.master.flush();
-    }
-    this.#countAcks();
+    const { cluster } = this.parts.state;
+    if (cluster === undefined || this.#isStopped || this.parts.role.isReplica) return;
+    const view = cluster.state;
+    if (!this.#replies.hasCondition && view.term === undefined) return this.#updateAvailability();
+    if (!this.isWaiting) this.#committed.advance(this.parts.backlog.end); // earlier replies did not wait
+    if (view.options.isAsync !== true) this.parts.clients.setAckCondition(this);
+    const hasEpoch = this.#beginEpoch(view);
+    this.#updateLinks(view);
+    const listed = hasEpoch ? awaitedNodes(view) : undefined;
+    const joined = [...this.#links].filter(([, link]) => link.pace.isAwaited).map(([id]) => id);
+    this.#awaited = listed && [...new Set([...listed, ...joined])];
+    this.#requestForeignAcks();
+    this.#commit();
     this.#updateAvailability();
+    const progress = [...this.#links]
+      .map(([id, link]) => `${id} ${link.client.id} ${link.pace.phase}`)
+      .join();
+    if (progress === this.#reported) return;
+    this.#reported = progress;
+    cluster.reportReplication();
   }
 
-  /** A silent replica leaves the set within the node timeout, so that an election does not have to wait for it. */
-  #isSilent({ ackAtMs, member }: ReplicaLink): boolean {
-    const { config, state } = this.parts;
-    const node = state.cluster?.state.nodes.get(member?.id ?? "");
-    const graceMs = node !== undefined && isSuspectedOrFailed(node) ? 0 : ACK_EVERY_MS;
-    return steadyMs() - ackAtMs > graceMs + config.number("cluster-node-timeout") / 2;
+  /** Marks the start of a new epoch in the stream and in the AOF. Returns false if that must wait. */
+  #beginEpoch(view: Readonly<ClusterState>): boolean {
+    const { aof, backlog, changes, config, state } = this.parts;
+    const record = ownRecord(view);
+    if (view.term === undefined || (record!.epoch === state.epoch && this.#epochEnd > 0)) return true;
+    if (changes.isInsideUnit) return false;
+    this.master.ensureBacklog();
+    changes.flush();
+    state.epoch = record!.epoch;
+    backlog.appendBare(["ECHO", formatEpochRecord(state.epoch)]);
+    this.#epochEnd = backlog.end;
+    aof.annotateAckState(true);
+    // The writes that commit from now on must not lose against the data of a candidate that this master has beaten.
+    if (record!.isBinding && aof.state === "on" && config.value("appendfsync") === "always")
+      aof.writer.finish();
+    this.master.flush();
+    return true;
+  }
+
+  #updateLinks(view: Readonly<ClusterState>): void {
+    const nowMs = steadyMs();
+    const hasStalled = nowMs - this.#refreshedAtMs > STALL_MS;
+    const isExcused = hasStalled || this.disk.stalledMs > STALL_MS;
+    this.#refreshedAtMs = nowMs;
+    this.#links = linksByNode(view, this.master.replicas);
+    const lastWrite = this.#committed.lastWriteBefore(this.parts.backlog.end);
+    for (const [id, link] of this.#links) {
+      link.lacksWrite ||= this.master.mayLackWrite(link);
+      if (isExcused) link.pace.excuse(nowMs);
+      if (link.phase !== "online" || link.lacksWrite || !mayList(view, view.nodes.get(id)))
+        link.pace.exclude();
+      else
+        link.pace.update(
+          { ackOffset: link.ackOffset, ackAtMs: hasStalled ? nowMs : link.ackAtMs },
+          lastWrite,
+          nowMs,
+        );
+      if (link.isForeign && !link.lacksWrite) link.checkedOffset = link.ackOffset;
+    }
+  }
+
+  /** Returns true if fewer listed replicas respond than `cluster-write-acks` requires. */
+  #isShort(view: Readonly<ClusterState>): boolean {
+    const { config } = this.parts;
+    const required = config.number("cluster-write-acks");
+    if (required === 0) return false;
+    const isResponsive = ([id, link]: [NodeId, ReplicaLink]): boolean =>
+      lists(ownRecord(view), id) &&
+      mayList(view, view.nodes.get(id)) &&
+      link.phase === "online" &&
+      !link.lacksWrite &&
+      steadyMs() - link.ackAtMs <= config.number("cluster-node-timeout") + ACK_EVERY_MS;
+    const responsive = [...this.#links].filter(isResponsive).map(([id]) => id);
+    return new Set([...responsive, ...(view.term?.attaching ?? [])]).size < required;
   }
 
   #updateAvailability(): void {
     const { areKeysUnavailable, lacksAcksSinceMs } = this.parts.conditions;
-    const timeoutMs = this.parts.config.number("cluster-node-timeout");
-    const isResponsive = ({ ackAtMs }: ReplicaLink): boolean =>
-      steadyMs() - ackAtMs <= timeoutMs + ACK_EVERY_MS;
-    const responsive = this.master.eligibleReplicas.filter(isResponsive);
-    if (this.#requiredAcks === 0 || this.#writes.hasEnoughReplicas(this.#requiredAcks, responsive))
-      lacksAcksSinceMs.value = undefined;
-    else lacksAcksSinceMs.value ??= steadyMs();
-    const announced = responsive.filter((link) => this.#writes.isAnnounced(link));
-    if (!this.#hasTooFewReplicas || announced.length < this.#requiredAcks) this.#blockedSinceMs = undefined;
-    else this.#blockedSinceMs ??= steadyMs();
-    const isOverdue = steadyMs() - (lacksAcksSinceMs.value ?? Infinity) > timeoutMs;
+    const view = this.parts.state.cluster!.state;
+    const isStuck = view.status.kind === "blocked" || (view.status.kind === "recovering" && this.isWaiting);
+    if (isStuck || this.#isShort(view)) lacksAcksSinceMs.value ??= steadyMs();
+    else lacksAcksSinceMs.value = undefined;
+    const isOverdue = steadyMs() - (lacksAcksSinceMs.value ?? Infinity) > view.options.nodeTimeoutMs;
     const hadTimedOut = areKeysUnavailable.value;
-    areKeysUnavailable.value =
-      this.#requiredAcks > 0 && !this.#isAllAcknowledged() && (hadTimedOut || isOverdue);
+    if (!hadTimedOut && !isOverdue) return;
+    areKeysUnavailable.value = !this.#isAllAcknowledged();
     if (areKeysUnavailable.value && !hadTimedOut)
-      this.#abandon(
-        "too few replicas acknowledged the data that this client wrote or read (cluster-write-acks)",
-      );
+      this.#abandon("the in-sync replicas did not acknowledge the data that this client wrote or read");
   }
 
   /** Closes the clients with a queued reply or a blocked request, because the outcome is unknown. */
@@ -222,52 +305,30 @@ export class WriteAcks implements ReplyCondition {
     for (const client of [...this.parts.clients.all()].filter(isWaiting)) client.close(reason);
   }
 
-  /**
-   * Call at a promotion while the former master is alive. That node and its other replicas attach within a few
-   * round trips, so writes are postponed until then instead of rejected. The wait polls, because a replica
-   * counts only once the cluster bus has confirmed its role.
-   */
-  awaitReplicas(): void {
-    if (this.#requiredAcks === 0) return;
-    const timer = every(ATTACH_POLL_MS, () => this.refresh());
-    this.#attachWait = { untilMs: monotonicMs() + ATTACH_TIMEOUT_MS, timer };
-    this.parts.pauses.begin("promotion", "write", Infinity);
-  }
-
-  #endAttachWait(): void {
-    this.#attachWait?.timer.stop();
-    this.#attachWait = undefined;
-    this.parts.pauses.end("promotion");
-  }
-
-  /** Call when a recovery ends. The data set is then readable, although no replica may have it yet. */
-  onRecovered(): void {
-    if (!this.#hasTooFewReplicas) return;
-    this.#abandon("the cluster was recovered without the replicas (cluster-write-acks)");
-    this.parts.changes.flush();
-    this.#writes.committedOffset = this.parts.backlog.end;
-    this.refresh();
-  }
-
-  /** Announces nothing more: a replica must not get past the position that the node saves. */
+  /** Appends nothing more: a replica must not get past the position that the node saves. */
   stop(): void {
     this.#isStopped = true;
-    this.#endAttachWait();
   }
 
+  /** A blocked client stays open, because it has read nothing and gets a redirect. */
   onDemoted(): void {
-    this.#endAttachWait();
-    this.#blockedSinceMs = undefined;
-    this.parts.conditions.lacksAcksSinceMs.value = undefined;
-    this.parts.conditions.areKeysUnavailable.value = false;
-    this.#abandon("this node now replicates a master that may lack the data that this client wrote or read");
+    const { clients, conditions } = this.parts;
+    conditions.lacksAcksSinceMs.value = undefined;
+    conditions.areKeysUnavailable.value = false;
+    this.#links = new Map();
+    this.#awaited = [];
+    const lost = this.#replies.abandon();
+    for (const client of [...clients.all()].filter(({ connection }) => lost.has(connection)))
+      client.close("this node now replicates a master that may lack the data that this client wrote or read");
   }
 
-  /** Also called when a master has loaded its files. */
+  /** Also called when a master has loaded its files. Nothing that it has is known to be committed. */
   onPromoted(): void {
     const { backlog, changes, state } = this.parts;
     this.#lastWrite = { count: changes.loggedWrites, logEnd: backlog.end };
-    this.#writes.onPromoted(state.inSyncReplicas, backlog.end);
+    this.#committed.reset();
+    this.#epochEnd = 0;
+    if (state.cluster?.state.term !== undefined) this.#awaited = undefined;
     this.refresh();
   }
 }

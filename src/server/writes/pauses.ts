@@ -9,15 +9,7 @@ import type { NodeRole } from "../base/role.ts";
 import { NEEDS_NO_FAILOVER, NEEDS_UNPAUSED, NEEDS_WRITES_UNPAUSED, type Gates } from "../base/gates.ts";
 
 type PausePurpose =
-  | "operator"
-  | "failover"
-  | "standalone failover"
-  | "promotion"
-  | "script"
-  | "shutdown"
-  | "aof"
-  | "bucket"
-  | "subscribers";
+  "operator" | "failover" | "standalone failover" | "script" | "shutdown" | "aof" | "bucket" | "subscribers";
 type PauseMode = "all" | "write";
 
 interface Pause {

@@ -1,4 +1,5 @@
 // One simulated machine that runs the production `Node`, and the faults that can happen to it.
+import { isElectable } from "../../../src/cluster/failover/in-sync/records.ts";
 import { Config } from "../../../src/config/config.ts";
 import { applyLines } from "../../../src/config/parse.ts";
 import { StartError } from "../../../src/io/serving/start-error.ts";
@@ -63,9 +64,10 @@ export class Server {
     return this.node?.layers.base.role.isReplica === false;
   }
 
-  /** True if this replica has been announced as in sync by its master (`cluster-write-acks`). */
+  /** True if this process is in the in-sync list of its shard, as far as it knows. */
   get isAnnounced(): boolean {
-    return this.node?.cluster?.state.replication.acked?.isInSync === true;
+    const state = this.node?.cluster?.state;
+    return state !== undefined && isElectable(state);
   }
 
   /** Starts the node on the files that the machine has. Does nothing if the node is running. */

@@ -29,7 +29,7 @@ test("a master's error is decoded as UTF-8 for the log", () => {
     syncedOffset: undefined,
     member: undefined,
     masterId: undefined,
-    isFenced: false,
+    suppressesAcks: false,
     isFailingOver: false,
     port: 1,
     announceIp: undefined,

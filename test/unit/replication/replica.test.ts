@@ -23,7 +23,7 @@ class Harness {
     syncedOffset: undefined as number | undefined,
     member: undefined as string | undefined,
     masterId: undefined,
-    isFenced: false,
+    suppressesAcks: false,
     isFailingOver: false,
     port: 7001,
     announceIp: undefined as string | undefined,

@@ -216,7 +216,7 @@ export class AofRotation {
     const { config } = this.parts;
     const { files, writer } = this;
     // The annotations of the new increment must be on disk before the old increments are dropped.
-    const hasAckState = this.state === "on" && config.number("cluster-write-acks") > 0;
+    const hasAckState = this.state === "on" && writer.hasAckState;
     if (hasAckState && config.value("appendfsync") === "always") yield writer.nextCommit();
     try {
       if (this.state === "off") this.#detachMarks(false);

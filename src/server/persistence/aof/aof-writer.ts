@@ -102,6 +102,11 @@ export class AofWriter {
     return !this.#replies.isEmpty;
   }
 
+  /** True if the files have a position in a shard's history. */
+  get hasAckState(): boolean {
+    return (this.stream.ackState?.text ?? "") !== "";
+  }
+
   get sizeBytes(): number {
     return this.#file?.sizeBytes ?? 0;
   }

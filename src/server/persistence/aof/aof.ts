@@ -14,7 +14,6 @@ import type { Log } from "../../../io/serving/log.ts";
 import { StartError } from "../../../io/serving/start-error.ts";
 import { type AckState, ackStateLines } from "../../../log/aof-ack-state.ts";
 import { type AofManifest, nextBase, partsOf, withBase } from "../../../log/aof-manifest.ts";
-import type { StreamPosition } from "../../../log/aof-position.ts";
 import { AofStream } from "../../../log/aof-stream.ts";
 import { LOADING } from "../../../resp/errors.ts";
 import type { Conditions } from "../../base/conditions.ts";
@@ -71,8 +70,6 @@ export class NodeAof implements AppendOnly, NeededFiles {
   onSyncStart!: () => void;
   onSynced!: () => void;
   /** Upward link. See AofStream. */
-  currentPosition!: () => StreamPosition | undefined;
-  /** Upward link. See AofStream. */
   currentAckState!: () => AckState | undefined;
   /** Upward link to the cluster bus. Undefined if cluster mode is off. */
   bus: { readonly connectionCount: number } | undefined;
@@ -99,7 +96,6 @@ export class NodeAof implements AppendOnly, NeededFiles {
     const isSaving = (): boolean => this.isRewriting || this.rewriter.rdbSaves.isSaving;
     const hasPeers = (): boolean => this.#hasPeers;
     this.stream = new AofStream(crc32a, () => memory.nowMs);
-    this.stream.currentPosition = () => this.currentPosition();
     this.stream.currentAckState = () => this.currentAckState();
     this.stream.onStop = () => this.bucket?.onGap();
     this.#barrier = new WriteBarrier(parts);
@@ -217,9 +213,9 @@ export class NodeAof implements AppendOnly, NeededFiles {
     return this.state === "on" ? undefined : this.files.fingerprint;
   }
 
-  /** Logs the node's position for `cluster-write-acks` (see log/aof-ack-state.ts). */
-  annotateAckState(): void {
-    this.stream.annotateAckState();
+  /** Logs the node's position. See AofStream. */
+  annotateAckState(isForced?: boolean): void {
+    this.stream.annotateAckState(isForced);
   }
 
   /** CONFIG RESETSTAT. */

@@ -99,7 +99,7 @@ export class LocalShard {
         ? this.#answer({ slots: emptyBitmap(), cause: obstacle }, [])
         : unavailable(obstacle);
     // The definitions that this master has acknowledged may exist only on its replicas.
-    if (request.type !== "query" && cluster.state.recovery !== undefined)
+    if (request.type !== "query" && cluster.state.status.kind === "recovering")
       return unavailable("is waiting for its replicas after a restart");
     return orFailure(() =>
       request.type === "query" ? this.#query(request, respond) : shared.handle(request),

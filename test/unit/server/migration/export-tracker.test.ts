@@ -63,7 +63,7 @@ test("a full sync replaces the replica's list of leaving slots with the master's
   };
   const fullSync = new FullSync(
     { ...modulesOf(master), state: master.replication.state },
-    { ...origin, inSyncReplicas: undefined },
+    { ...origin, epoch: -1 },
   );
   const reader = fullSync.bytes.open("test", 0)!;
   fullSync.snapshot.complete();

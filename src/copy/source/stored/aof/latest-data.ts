@@ -7,7 +7,7 @@ import { defaultShardId } from "../../../../cluster/state.ts";
 import { crc32a } from "../../../../io/hash.ts";
 import type { AckState } from "../../../../log/aof-ack-state.ts";
 import { AofError, AofScanner } from "../../../../log/aof-scanner.ts";
-import { parseAckText } from "../../../../replication/ack-text.ts";
+import { parseSavedEpoch } from "../../../../log/position.ts";
 import type { OpenAof } from "./open-aof.ts";
 import { type AofShard, myselfIn } from "./shards.ts";
 
@@ -79,10 +79,10 @@ async function scan({ files, nodesConf }: OpenAof): Promise<ScanResult> {
 }
 
 function positionOf({ text, offset }: AckState, conf: NodesConf): Position | undefined {
-  const saved = parseAckText(text);
+  const saved = parseSavedEpoch(text);
   if (saved === undefined) return undefined;
   // A replica that has changed its shard keeps the old data until its next sync.
-  return saved.shardId === shardIdIn(conf) ? { epoch: saved.inSyncReplicas.epoch, offset } : NO_DATA;
+  return saved.shardId === shardIdIn(conf) ? { epoch: saved.epoch, offset } : NO_DATA;
 }
 
 function shardIdIn(conf: NodesConf): string {

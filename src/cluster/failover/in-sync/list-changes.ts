@@ -1,0 +1,391 @@
+// The master's side of the in-sync protocol (records.ts): it writes its shard's records, and determines the nodes that
+// a write waits for. server/replication/write-acks.ts does the waiting, and reports each replica's progress.
+import { isAhead, NO_POSITION } from "../../../log/position.ts";
+import type { NodeId } from "../../bus/message.ts";
+import type { OwnMessage } from "../../bus/own-messages.ts";
+import {
+  type ClusterNode,
+  isBarredFromFailover,
+  isForeign,
+  isMaster,
+  isSuspectedOrFailed,
+} from "../../node.ts";
+import type { ClusterState } from "../../state.ts";
+import { type Member, NO_SESSION, recovering, SERVING } from "../../state/in-sync.ts";
+import type { ReplicaProgress, ShardRecord, Term, VoterSets } from "../../state/in-sync.ts";
+import type { StepContext } from "../../step-context.ts";
+import { ASK_EVERY_MS } from "../majority.ts";
+import { pingSuccessor } from "../manual-failover.ts";
+import { campaignAsMaster, countPromise } from "./campaign.ts";
+import { compareRecords, learn, lists, listsProcess, ownRecord, ownShard } from "./records.ts";
+import { resignIfUnable } from "./resignation.ts";
+import {
+  canReachQuorum,
+  hasQuorum,
+  isReachable,
+  neighboursOf,
+  nextSets,
+  wantedVoters,
+} from "./voter-sets.ts";
+
+/** How long a new master keeps a reachable node in the list that has not connected yet. */
+const ATTACH_MS = 500;
+const RESEND_MS = 200;
+
+type State = Readonly<ClusterState>;
+
+/** Returns the other nodes that a write waits for, or undefined while this master may commit nothing. */
+export function awaitedNodes(state: State): readonly NodeId[] | undefined {
+  const { myself, status, term } = state;
+  const record = ownRecord(state);
+  if (record === undefined) return status.kind === "recovering" ? undefined : [];
+  if (term?.isConfirmed !== true) return undefined;
+  return [...record.list.map(({ id }) => id).filter((id) => id !== myself.id), ...term.removing];
+}
+
+/** Returns true if writes should wait for this replica. One that may not be elected is not waited for. */
+export function mayList(state: State, node: ClusterNode | undefined): boolean {
+  const { myself, options, status } = state;
+  const record = ownRecord(state);
+  if (node === undefined || record === undefined || isSuspectedOrFailed(node)) return false;
+  if (!record.isBinding && options.writeAcks === 0) return false;
+  if (isBarredFromFailover(node) && !(status.kind === "yielding" && status.to === node.id)) return false;
+  return node.masterId === myself.id || lists(record, node.id);
+}
+
+/**
+ * Call when this node has won `epoch` and is a master. The list stays, because its nodes have all committed writes.
+ * @param predecessor see `Term`
+ */
+export function beginTerm(step: StepContext, epoch: number, predecessor?: NodeId): void {
+  const { state } = step;
+  const { record, voters } = ownShard(state) ?? {};
+  const isBinding = record?.isBinding === true;
+  writeFirstRecord(step, epoch, isBinding ? record.list : [], isBinding ? voters!.sets : []);
+  // The replicas of an advisory record can be elected, so the voters must learn when that ends.
+  state.term = { ...newTerm(step, isBinding), predecessor, hasNewRules: record?.isBinding === false };
+  state.status = SERVING;
+  driveList(step);
+}
+
+/**
+ * For CLUSTER FAILOVER TAKEOVER and CLUSTER RECOVER: writes a record that no voter has agreed to. A recovering master
+ * continues to compare its data with the nodes that it reaches.
+ */
+export function overrideRecord(step: StepContext): void {
+  const { state } = step;
+  const { myself, nodes, status } = state;
+  const record = ownRecord(state);
+  if (record === undefined) return;
+  const isReplicaLeft = ({ id }: Member): boolean =>
+    isReachable(nodes.get(id)) && nodes.get(id)!.masterId === myself.id;
+  const epoch = Math.max(myself.configEpoch, record.epoch + 1);
+  state.currentEpoch = Math.max(state.currentEpoch, epoch);
+  const session = status.kind === "recovering" ? NO_SESSION : state.replication.session;
+  writeFirstRecord(step, epoch, record.list.filter(isReplicaLeft), [[myself.id]], session);
+  if (status.kind === "recovering") state.status = recovering(step.nowMs);
+  else state.term = { ...newTerm(step, false), hasNewRules: true };
+  driveList(step);
+}
+
+function writeFirstRecord(
+  step: StepContext,
+  epoch: number,
+  others: readonly Member[],
+  sets: VoterSets["sets"],
+  session = step.state.replication.session ?? NO_SESSION,
+): void {
+  const { state } = step;
+  const { id: master } = state.myself;
+  const list = [{ id: master, session }, ...others.filter(({ id }) => id !== master)];
+  const shardId = state.shardIdOf(state.myself);
+  const floor = ownRecord(state)?.floor ?? NO_POSITION;
+  store(step, { shardId, epoch, version: 0, master, list, isBinding: sets.length > 0, floor }, sets);
+  state.campaign = undefined;
+  step.markTopologyChanged();
+}
+
+function store(step: StepContext, record: ShardRecord, sets: VoterSets["sets"]): void {
+  const { shards } = step.state;
+  const { shardId, epoch, version } = record;
+  step.beginDurableChange();
+  const promisedEpoch = Math.min(shards.get(shardId)?.promisedEpoch ?? 0, epoch);
+  shards.set(shardId, { record, promisedEpoch, voters: { epoch, version, sets } });
+  step.do({ type: "listChanged" });
+}
+
+function newTerm(step: StepContext, needsQuorum: boolean): Term {
+  const { state, nowMs } = step;
+  const others = ownRecord(state)!.list.slice(1);
+  return {
+    predecessor: undefined,
+    startedAtMs: nowMs,
+    attaching: others.map(({ id }) => id),
+    isConfirmed: !needsQuorum,
+    removing: [],
+    pendingSinceMs: needsQuorum ? nowMs : undefined,
+    acks: new Map([[state.myself.id, true]]),
+    sentAtMs: -Infinity,
+    hasNewRules: false,
+    challenge: undefined,
+    shortSinceMs: undefined,
+    resignedAtMs: -Infinity,
+  };
+}
+
+function update({ state }: StepContext, changes: Partial<Term>): void {
+  state.term = { ...state.term!, ...changes };
+}
+
+/** Master: advances its shard's record. Call at every tick, and when a replica's progress has changed. */
+export function driveList(step: StepContext): void {
+  const { state } = step;
+  const { myself, status } = state;
+  if (!isMaster(myself) || state.isLoading || status.kind === "recovering") return;
+  if (state.term === undefined) return beginFirstTerm(step);
+  const isResigning = resignIfUnable(step);
+  updateAttaching(step);
+  if (ownShard(state)!.promisedEpoch > ownRecord(state)!.epoch) challenge(step, false);
+  if (state.term.challenge === undefined && state.saveError === undefined) {
+    do countAcks(step);
+    while (writeNextRecord(step));
+  } else if (nextList(step) !== undefined)
+    update(step, { pendingSinceMs: state.term.pendingSinceMs ?? step.nowMs });
+  sendRecord(step);
+  updateBlocked(step);
+  updateYielding(step);
+  if (!isResigning && status.kind !== "yielding") renewIfChallenged(step);
+}
+
+/** A shard gets its first record with its first replica. No other node can be elected before that. */
+function beginFirstTerm(step: StepContext): void {
+  const { state } = step;
+  const { myself, saveError, status } = state;
+  if (status.kind === "yielding" && ownRecord(state) === undefined)
+    state.status = { ...status, isListed: true };
+  if (status.kind !== "serving" || saveError !== undefined) return;
+  if (ownRecord(state) !== undefined) {
+    state.status = recovering(step.nowMs); // the winner of a manual failover has not announced itself
+    step.markTopologyChanged();
+  } else if (neighboursOf(step).shardPeers.some(({ masterId }) => masterId === myself.id))
+    beginTerm(step, myself.configEpoch);
+}
+
+function updateAttaching(step: StepContext): void {
+  const { nodes, term } = step.state;
+  const isExpected = (id: NodeId): boolean =>
+    step.nowMs - term!.startedAtMs < ATTACH_MS && isReachable(nodes.get(id)) && !progressOf(step, id);
+  if (term!.attaching.every(isExpected)) return;
+  update(step, { attaching: term!.attaching.filter(isExpected) });
+  step.do({ type: "listChanged" });
+}
+
+const progressOf = ({ keyspace }: StepContext, id: NodeId): ReplicaProgress | undefined =>
+  keyspace.replicaProgress?.(id);
+
+/** Returns true if writes need not wait long for the node. */
+function isResponsive(step: StepContext, id: NodeId): boolean {
+  const { myself, term } = step.state;
+  return (
+    id === myself.id ||
+    term!.attaching.includes(id) ||
+    (progressOf(step, id)?.phase ?? "lagging") !== "lagging"
+  );
+}
+
+/** Returns true if a replica has all that it needs to run for election: the voter sets. A foreign one needs none. */
+function hasRecord({ nodes, term }: ClusterState, id: NodeId): boolean {
+  const node = nodes.get(id);
+  return term!.acks.get(id) === true || (node !== undefined && isForeign(node));
+}
+
+/** Returns the list that the next record should have, or undefined if it is the current one. */
+function nextList(step: StepContext): readonly Member[] | undefined {
+  const { state } = step;
+  const { myself, nodes, options, term } = state;
+  const record = ownRecord(state)!;
+  const joining = neighboursOf(step).shardPeers.flatMap((node) => {
+    const progress = progressOf(step, node.id);
+    if (progress?.phase !== "inSync" || listsProcess(record, node.id, progress.session)) return [];
+    const isReady = term!.pendingSinceMs === undefined && mayList(state, node) && hasRecord(state, node.id);
+    return isReady ? [{ id: node.id, session: progress.session }] : [];
+  });
+  const list = [...record.list.filter(({ id }) => !joining.some((member) => member.id === id)), ...joining];
+  const leaving = list
+    .filter(({ id }) => id !== myself.id && !(isResponsive(step, id) && mayList(state, nodes.get(id))))
+    .toSorted((a, b) => Number(nodes.has(a.id)) - Number(nodes.has(b.id))) // forgotten nodes first
+    .slice(0, Math.max(0, list.length - 1 - options.writeAcks));
+  return joining.length + leaving.length === 0
+    ? undefined
+    : list.filter((member) => !leaving.includes(member));
+}
+
+/** Returns true if every node that could run for election has the current voter sets. */
+function mayChangeVoters({ state }: StepContext, sets: VoterSets["sets"]): boolean {
+  // A forgotten node may still run. Only a shard that has lost its quorum goes on without that node.
+  const isGivenUp = (id: NodeId): boolean => !state.nodes.has(id) && !canReachQuorum(state, sets);
+  return awaitedNodes(state)?.every((id) => hasRecord(state, id) || isGivenUp(id)) === true;
+}
+
+/** Writes the next version of the record, if it must change. Returns false otherwise. */
+function writeNextRecord(step: StepContext): boolean {
+  const { state, nowMs } = step;
+  const { record, voters } = ownShard(state)!;
+  const term = state.term!;
+  const { sets } = voters!;
+  const wanted = wantedVoters(step, record.list);
+  const isBinding = wanted !== undefined;
+  const list = nextList(step);
+  let newSets: VoterSets["sets"] | undefined;
+  if (!isBinding) newSets = record.isBinding ? [] : undefined;
+  else if (list === undefined && mayChangeVoters(step, sets)) newSets = nextSets(sets, wanted);
+  if (list === undefined && newSets === undefined) return false;
+
+  const next = { ...record, version: record.version + 1, list: list ?? record.list };
+  const removed = record.list.map(({ id }) => id).filter((id) => !lists(next, id));
+  const isNowBinding = (newSets ?? sets).length > 0;
+  const committed = (removed.length > 0 ? step.keyspace.committedPosition?.() : undefined) ?? NO_POSITION;
+  const floor = isAhead(committed, record.floor) ? committed : record.floor;
+  store(step, { ...next, isBinding: isNowBinding, floor }, newSets ?? sets);
+  if (list !== undefined) logListChange(step, record, next);
+  update(step, {
+    acks: new Map([[state.myself.id, true]]),
+    sentAtMs: -Infinity,
+    removing: [...term.removing, ...removed],
+    pendingSinceMs: term.pendingSinceMs ?? (removed.length > 0 ? nowMs : undefined),
+    hasNewRules: term.hasNewRules || (record.isBinding !== isNowBinding && record.version > 0),
+  });
+  return true;
+}
+
+function logListChange(step: StepContext, before: ShardRecord, after: ShardRecord): void {
+  for (const { id } of before.list.filter((member) => !lists(after, member.id)))
+    step.log("notice", `Removing node ${id} from the in-sync list.`);
+  for (const { id } of after.list.filter((member) => !lists(before, member.id)))
+    step.log("notice", `Replica ${id} is in the in-sync list.`);
+}
+
+/** Ends the wait for the removed nodes once a quorum has the record. */
+function countAcks(step: StepContext): void {
+  const { state, nowMs } = step;
+  const { acks, pendingSinceMs, sentAtMs } = state.term!;
+  if (pendingSinceMs === undefined) {
+    // A master that may not remove a silent replica checks that it still has a quorum, or it would serve stale reads.
+    const isDue = nowMs - sentAtMs > state.options.nodeTimeoutMs / 4 && sentAtMs !== -Infinity;
+    if (isDue && !awaitedNodes(state)!.every((id) => isResponsive(step, id)) && nextList(step) === undefined)
+      update(step, { acks: new Map([[state.myself.id, true]]), pendingSinceMs: nowMs, sentAtMs: -Infinity });
+  } else if (hasQuorum(ownShard(state)!.voters!.sets, (id) => acks.has(id))) {
+    update(step, { isConfirmed: true, removing: [], pendingSinceMs: undefined });
+    step.do({ type: "listChanged" });
+  }
+}
+
+/**
+ * Sends the record to the nodes that need it and have not acknowledged it. The voters need a record that adds a replica
+ * only if that replica is foreign: any other candidate brings its own.
+ */
+function sendRecord(step: StepContext): void {
+  const { state, nowMs } = step;
+  const { acks, hasNewRules, pendingSinceMs, sentAtMs } = state.term!;
+  if (nowMs - sentAtMs < RESEND_MS) return;
+  const { record, voters } = ownShard(state)!;
+  const { shardPeers, voters: masters } = neighboursOf(step);
+  const members = new Set([...shardPeers, ...record.list].map(({ id }) => id));
+  const isForVoters = pendingSinceMs !== undefined || hasNewRules || shardPeers.some(isForeign);
+  const others = isForVoters ? [...voters!.sets.flat(), ...masters] : [];
+  let isSent = sentAtMs === -Infinity;
+  for (const id of new Set([...members, ...others])) {
+    if (members.has(id) ? acks.get(id) === true : acks.has(id)) continue;
+    const message = { type: "record", record, voters: members.has(id) ? voters : undefined } as const;
+    const node = state.nodes.get(id);
+    if (node !== undefined && !isForeign(node)) isSent = step.sendTo(node, message) || isSent;
+  }
+  if (isSent) update(step, { sentAtMs: nowMs });
+}
+
+export function handleRecordReply(
+  step: StepContext,
+  sender: ClusterNode,
+  reply: OwnMessage<"recordReply">,
+): void {
+  const { state } = step;
+  learn(step, reply.record);
+  const record = ownRecord(state);
+  if (record?.shardId !== reply.record.shardId) return;
+  countPromise(step, sender, reply);
+  if (state.status.kind === "recovering") step.pending.health = true;
+  if (state.term === undefined) return;
+  if (reply.promisedEpoch > record.epoch) challenge(step, false);
+  else if (compareRecords(reply.record, record) === 0) state.term.acks.set(sender.id, reply.hasVoters);
+  driveList(step);
+}
+
+/**
+ * Notes that this master needs a new epoch to change its record. Writes continue meanwhile, because the challenger is
+ * listed and acknowledges none once it has won.
+ * @param isClaim true if the challenger claims this master's slots, so that a greater configEpoch is needed too
+ */
+export function challenge(step: StepContext, isClaim: boolean): void {
+  const { term } = step.state;
+  if (term === undefined || (term.challenge !== undefined && !isClaim)) return;
+  update(step, { challenge: { sinceMs: term.challenge?.sinceMs ?? step.nowMs, isClaim } });
+}
+
+function renewIfChallenged(step: StepContext): void {
+  const found = step.state.term!.challenge;
+  // The challenger gets the time to finish.
+  if (found === undefined || step.nowMs - found.sinceMs < ASK_EVERY_MS) return;
+  if (campaignAsMaster(step)) resumeAsMaster(step, found.isClaim);
+}
+
+/** Call when a master has won its own campaign. */
+export function resumeAsMaster(step: StepContext, isClaimed: boolean): void {
+  const { state } = step;
+  const { campaign, myself, nodes } = state;
+  const record = ownRecord(state)!;
+  step.beginDurableChange();
+  // A foreign replica that has won an earlier epoch reads no record. Only a greater configEpoch beats its claim.
+  const mayHaveWon = ({ id }: Member): boolean => id !== myself.id && nodes.get(id)?.release !== "current";
+  if (isClaimed || (record.isBinding && record.list.some(mayHaveWon))) {
+    myself.configEpoch = Math.max(myself.configEpoch, campaign!.epoch);
+    step.pending.announce = true;
+  }
+  step.log("notice", `Continuing as the master of this shard in epoch ${campaign!.epoch}.`);
+  beginTerm(step, campaign!.epoch);
+}
+
+/** Lets a manual failover proceed once its replica can be elected. */
+function updateYielding(step: StepContext): void {
+  const { state } = step;
+  const { nodes, status, term } = state;
+  if (status.kind !== "yielding" || status.isListed) return;
+  const { record, voters } = ownShard(state)!;
+  const successor = nodes.get(status.to);
+  const isListed = listsProcess(record, status.to, progressOf(step, status.to)?.session);
+  const isKnown =
+    successor !== undefined && isForeign(successor)
+      ? voters!.sets.flat().every((id) => term!.acks.has(id) || !isReachable(nodes.get(id)))
+      : hasRecord(state, status.to);
+  if (record.isBinding && !(isListed && isKnown)) return;
+  state.status = { ...status, isListed: true };
+  pingSuccessor(step);
+}
+
+/** Stops serving before the voters can have elected a successor, which takes them the whole node timeout. */
+function updateBlocked(step: StepContext): void {
+  const { state, nowMs } = step;
+  const { options, status, term } = state;
+  const limitMs = Math.max(options.nodeTimeoutMs / 2, ASK_EVERY_MS);
+  const isBlocked =
+    nowMs - (term!.pendingSinceMs ?? nowMs) > limitMs &&
+    awaitedNodes(state)?.every((id) => isResponsive(step, id)) !== true;
+  if (status.kind !== (isBlocked ? "serving" : "blocked")) return;
+  state.status = isBlocked ? { kind: "blocked" } : SERVING;
+  step.pending.health = true;
+  step.do({ type: "listChanged" });
+  if (isBlocked)
+    step.log(
+      "warning",
+      "Serving no clients: a node of the in-sync list does not reply, and no majority of the masters has agreed to go on without it. If those masters are lost, run slotmesh recover.",
+    );
+}
