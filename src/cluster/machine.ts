@@ -209,6 +209,7 @@ class Machine implements ClusterMachine {
     return this.#run(nowMs, () => {
       this.#handle(event);
       if (!this.state.isLoading) driveElection(this.#step);
+      if (this.#step.pending.routes) driveList(this.#step);
     });
   }
 
