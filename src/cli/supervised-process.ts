@@ -19,7 +19,7 @@ export interface ProcessOptions {
   /** Returns the arguments after the program name. */
   args(): readonly string[];
   /** Returns the reason why the process must not start yet, or undefined. A rejection counts as a reason. */
-  prepare(waitedMs: number): Promise<string | undefined>;
+  prepare(): Promise<string | undefined>;
   /** With false, `run` rejects with that reason instead of asking again. Default: true. */
   readonly waitsToStart?: boolean;
   /** Returns the messages that the next process receives at its start. */
@@ -95,9 +95,9 @@ export class SupervisedProcess {
   /** Returns the arguments, or undefined if the host stops first. */
   async #untilPrepared(): Promise<readonly string[] | undefined> {
     const { options } = this;
-    for (const sinceMs = monotonicMs(); !this.#isStopping; await pause(PREPARE_POLL_MS)) {
+    for (; !this.#isStopping; await pause(PREPARE_POLL_MS)) {
       try {
-        const reason = await options.prepare(monotonicMs() - sinceMs);
+        const reason = await options.prepare();
         if (reason === undefined) return options.args();
         if (options.waitsToStart === false) throw new Error(reason);
         this.#report(`${options.name} does not start yet: ${reason}`);

@@ -2,12 +2,7 @@
 import { reportedMasters } from "../admin/sentinel-queries.ts";
 import { tryQuery } from "../client/command-link.ts";
 import type { Target } from "../client/resp-client.ts";
-import {
-  NOT_PROMOTED,
-  RestartPolicy,
-  untilMayRestart,
-  untilTakenOver,
-} from "../local-cluster/restart-policy.ts";
+import { NOT_PROMOTED, RestartPolicy, untilMayRestart } from "../local-cluster/restart-policy.ts";
 import { dataNodesOf, type HandleNodes, type SentinelSet } from "./deployment.ts";
 import type { EmbeddedNode } from "./nodes/node.ts";
 
@@ -32,6 +27,7 @@ export function restartPolicyOf(deployment: HandleNodes): RestartPolicy<Embedded
     isPaused: ({ isRunning, domain }) => isRunning && domain.isPaused,
     resume: (node) => node.resume(),
     healNetwork: () => (deployment.kind === "cluster" ? deployment.cluster.heal() : undefined),
+    hasSentinels: () => deployment.kind === "sentinels",
     untilReplaced: async (node) => ((await untilReplaced(deployment, node)) ? undefined : NOT_PROMOTED),
     start: (node) => node.restart().then(() => rejoin(node)),
     restartWithData: (node) => node.restart().then(() => rejoin(node)),
@@ -40,13 +36,7 @@ export function restartPolicyOf(deployment: HandleNodes): RestartPolicy<Embedded
 
 /** Returns false if the stopped node is still the master of a replica that has its keys. */
 async function untilReplaced(deployment: HandleNodes, node: EmbeddedNode): Promise<boolean> {
-  if (deployment.kind === "server") return true;
-  if (deployment.kind === "cluster")
-    return await untilTakenOver(
-      node.port,
-      () => runningTargets(dataNodesOf(deployment)),
-      FAILOVER_TIMEOUT_MS,
-    );
+  if (deployment.kind !== "sentinels") return true;
   const shard = deployment.shards.find(({ nodes }) => nodes.includes(node));
   return await untilMayRestart(async () => {
     if (!shard?.nodes.some(({ isRunning }) => isRunning)) return true;

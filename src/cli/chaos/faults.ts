@@ -29,6 +29,7 @@ export interface ClusterShape {
 /** The operations of the supervisor, which owns the node processes. */
 export interface Supervised {
   readonly nodeTimeoutMs: number;
+  readonly hasSentinels: boolean;
   readonly nodes: readonly RunningNode[];
   /** Connects to a node, retrying until the node listens or a timeout expires. */
   connectTo(node: RunningNode): Promise<CommandLink>;
@@ -45,7 +46,7 @@ const EXIT_TIMEOUT_MS = 60_000;
 
 /** The request that `restart --lose-data` sends. */
 export const RESTART_WITHOUT_DATA = "restart-without-data";
-/** The dashboard's restart: a running node keeps its keys, and a stopped master waits to be replaced. */
+/** The dashboard's restart: a running node keeps its keys, and a stopped master waits for its sentinels. */
 export const RESTART_SAFELY = "restart-safely";
 
 /** The states in which a node has a process. */
@@ -68,6 +69,7 @@ export class Faults {
       isPaused: ({ state }) => state === "paused",
       resume: (node) => void this.#resume(node),
       healNetwork: () => this.network.heal(),
+      hasSentinels: () => cluster.hasSentinels,
       untilReplaced: ({ port }) => cluster.untilReplaced(port),
       start: (node) => this.#startStopped(node),
       restartWithData: (node) => this.#restartWithData(node),

@@ -3,16 +3,11 @@
 import { isUnreachable, type NodeLine, type NodeView } from "../../admin/node-view.ts";
 import { rangeText } from "../../base/slot-bitmap.ts";
 import type { CommandLink } from "../../client/command-link.ts";
-import type { Target } from "../../client/resp-client.ts";
 import { join, untilHealthy } from "../../local-cluster/join.ts";
 import { makeNodeConfiguration, makeNodeDirectories } from "../../local-cluster/node-directories.ts";
-import { NOT_PROMOTED, untilTakenOver } from "../../local-cluster/restart-policy.ts";
 import type { ClusterPlan } from "./cluster-plan.ts";
 import type { Formation, Member, MemberFactory, Ready, ReadyNode } from "./formation.ts";
 import { withBusPorts } from "./ports.ts";
-
-/** Time allowed for a failover, in addition to the time that failure detection takes. */
-const FAILOVER_TIMEOUT_MS = 5000;
 
 export class ClusterFormation implements Formation {
   constructor(private readonly plan: ClusterPlan) {}
@@ -51,13 +46,6 @@ export class ClusterFormation implements Formation {
 
   async untilHealthy(links: readonly CommandLink[], timeoutMs: number): Promise<void> {
     await untilHealthy(links, timeoutMs + 2 * this.plan.nodeTimeoutMs); // a failed master that was not replaced keeps its FAIL flag for two node timeouts
-  }
-
-  async untilReplaced(port: number, others: () => readonly Target[]): Promise<string | undefined> {
-    const timeoutMs = 2 * this.plan.nodeTimeoutMs + FAILOVER_TIMEOUT_MS;
-    return (await untilTakenOver(port, others, timeoutMs))
-      ? undefined
-      : `${NOT_PROMOTED}: send CLUSTER FAILOVER TAKEOVER to the replica with the highest offset`;
   }
 }
 

@@ -70,9 +70,9 @@ export interface Formation {
   /**
    * Waits until a member that has exited can safely be restarted. If the member was a master with replicas,
    * one of the replicas must be promoted first. Otherwise the master would restart with old data or none, and
-   * its replicas would resync from it.
+   * its replicas would resync from it. A cluster needs no wait, because its restarted masters check this themselves.
    * @param others returns the addresses of the members that are still running
    * @returns undefined if the member may be restarted, or otherwise the reason why it must not be
    */
-  untilReplaced(port: number, others: () => readonly Target[]): Promise<string | undefined>;
+  untilReplaced?(port: number, others: () => readonly Target[]): Promise<string | undefined>;
 }

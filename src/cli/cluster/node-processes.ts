@@ -1,6 +1,6 @@
 // Runs the node processes of `slotmesh cluster`. A node that exits or is killed is reported but not restarted, so that the
-// user can watch the cluster handle the failure. Only a node that crashes because of an internal error is restarted, and
-// a crashed master first waits until its replica has replaced it.
+// user can watch the cluster handle the failure. Only a node that crashes because of an internal error is restarted. With
+// sentinels, a crashed master first waits until its replica has replaced it.
 import type { ExitStatus } from "../../io/children.ts";
 import { pathAndReasonOf } from "../../io/disk.ts";
 import { printError } from "../../io/process.ts";

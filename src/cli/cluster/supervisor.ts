@@ -98,13 +98,16 @@ class Supervisor implements Supervised {
   readonly #ended = Promise.withResolvers<void>();
 
   constructor(private readonly plan: ClusterPlan) {
-    this.#formation =
-      plan.sentinelPorts.length > 0 ? new SentinelFormation(plan) : new ClusterFormation(plan);
+    this.#formation = this.hasSentinels ? new SentinelFormation(plan) : new ClusterFormation(plan);
     this.#dir = plan.dir === undefined ? makeTemporaryDirectory("slotmesh-") : absolute(plan.dir);
   }
 
   get nodeTimeoutMs(): number {
     return this.plan.nodeTimeoutMs;
+  }
+
+  get hasSentinels(): boolean {
+    return this.plan.sentinelPorts.length > 0;
   }
 
   async run(): Promise<void> {
@@ -199,12 +202,12 @@ class Supervisor implements Supervised {
       await this.#processes.add(member);
   }
 
-  untilReplaced(port: number): Promise<string | undefined> {
+  async untilReplaced(port: number): Promise<string | undefined> {
     const others = (): Target[] =>
       this.#isStopping
         ? []
         : this.nodes.filter(({ state }) => state === "running").map((each) => each.target());
-    return this.#formation.untilReplaced(port, others);
+    return await this.#formation.untilReplaced?.(port, others);
   }
 
   start(node: RunningNode, messages: readonly string[] = []): Promise<void> {

@@ -6,12 +6,9 @@
 // CONFIG REWRITE copies every setting to the node's file, where it would hide later edits of the operator's file.
 // So a start removes the copies of the settings that have changed in common.conf. The node then decides
 // whether such an edit is newer than the cluster's value (config/shared/edits.ts).
-import type { StoppedNode } from "../../admin/host/safe-start.ts";
 import { hasRoomForWarmUp, memoryDirectives } from "../../admin/host/sizing.ts";
-import { parseView } from "../../admin/node-view.ts";
 import { bytesOf, fromUnicode } from "../../base/byte-text.ts";
 import { splitWords } from "../../base/words.ts";
-import { OperatorError } from "../../client/errors.ts";
 import type { Config } from "../../config/config.ts";
 import { hasAofAfterSnapshot } from "../../config/data-files.ts";
 import { findDirective } from "../../config/directives.ts";
@@ -20,7 +17,7 @@ import { flatten } from "../../config/flattened.ts";
 import { withShared } from "../../config/shared/stored.ts";
 import { readSnapshot, tryRead } from "../../config/snapshot.ts";
 import { configure } from "../../config/start.ts";
-import { absolute, exists, listDirectory, makeDirectory, readText, replaceFile } from "../../io/disk.ts";
+import { absolute, exists, makeDirectory, readText, replaceFile } from "../../io/disk.ts";
 import { updatePrivateFile, writePrivateFile } from "../../io/files/private-file.ts";
 import { readJournal } from "../../io/journal.ts";
 import { StartError } from "../../io/serving/start-error.ts";
@@ -99,23 +96,12 @@ function changedSettings(before: readonly string[], after: readonly string[]): S
   return new Set([...settings].filter((setting) => valueIn(before, setting) !== valueIn(after, setting)));
 }
 
-/** Returns undefined if the node has no readable nodes.conf. The node itself then reports any damage. */
-export function readStoppedNode(config: Config): StoppedNode | undefined {
-  const pathOf = (name: string): string => absolute(name, config.path("dir"));
-  const path = pathOf(config.path("cluster-config-file"));
-  if (!exists(path)) return undefined;
-  const hasAof =
-    listDirectory(pathOf(config.path("appenddirname"))).some((name) => name.endsWith(".manifest")) ||
-    exists(pathOf(config.path("appendfilename")));
-  const hasSnapshot = exists(pathOf(config.path("dbfilename")));
-  const withoutAof = hasSnapshot ? "snapshot" : "none";
+/** True if a stopped node's nodes.conf lists other nodes. */
+export function hasSavedPeers(config: Config): boolean {
+  const path = absolute(config.path("cluster-config-file"), config.path("dir"));
+  if (!exists(path)) return false;
   const text = readText(path);
-  try {
-    // After a crash, only the journal may have the latest slots.
-    const view = parseView((readJournal(path, text) ?? text).replace(/^vars .*$/m, ""));
-    return { view, files: config.flag("appendonly") ? (hasAof ? "aof" : "lost") : withoutAof };
-  } catch (error) {
-    if (error instanceof OperatorError) return undefined;
-    throw error;
-  }
+  // After a crash, only the journal may have the latest peers.
+  const lines = fileLines(readJournal(path, text) ?? text);
+  return lines.filter((line) => /^[0-9a-f]{40} /.test(line)).length > 1;
 }

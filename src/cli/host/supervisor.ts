@@ -3,7 +3,6 @@
 import { HostAgent } from "../../admin/host/agent.ts";
 import { addressesOf, type HostSettings } from "../../admin/host/host.ts";
 import { failOverAll } from "../../admin/host/planned-failover.ts";
-import { prepareStart } from "../../admin/host/safe-start.ts";
 import { SharedState } from "../../admin/host/shared-state.ts";
 import { count } from "../../base/numbers.ts";
 import { type Address, addressText } from "../../client/address.ts";
@@ -22,7 +21,7 @@ import { SupervisedProcess } from "../supervised-process.ts";
 import type { HostPlan } from "./host-plan.ts";
 import { fetchSettings } from "./incoming-settings.ts";
 import { prepareMembers } from "./members.ts";
-import { readStoppedNode } from "./node-files.ts";
+import { hasSavedPeers } from "./node-files.ts";
 import { type OwnAddress, resolvePeer } from "./own-address.ts";
 import { Readiness } from "./readiness.ts";
 import { RecordFile } from "./record-file.ts";
@@ -122,16 +121,13 @@ export class HostSupervisor {
   }
 
   #supervise(member: Member, first: Member): SupervisedProcess {
-    const network = { ask: this.#pool.ask, resolve: this.#resolve };
     const options = {
       name: `node ${member.port}`,
       args: member.args,
-      prepare: async (waitedMs: number) => {
+      prepare: async (): Promise<undefined> => {
         const config = configOf(member);
-        const stopped = readStoppedNode(config);
-        if ((stopped?.view.nodes.length ?? 1) === 1)
+        if (!hasSavedPeers(config))
           await fetchSettings(this.#pool, this.#resolve, this.plan.peers, config, configOf(first));
-        return stopped && (await prepareStart(network, this.#settings, stopped, waitedMs));
       },
       onChange: () => this.#reportReadiness(),
       onRestart: () => this.#agent.onNodeRestart(),

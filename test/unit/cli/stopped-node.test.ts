@@ -1,7 +1,7 @@
 // What `slotmesh host` reads from the files of a node before it starts the node.
 import { expect, test } from "bun:test";
 import { join } from "node:path";
-import { readStoppedNode } from "../../../src/cli/host/node-files.ts";
+import { hasSavedPeers } from "../../../src/cli/host/node-files.ts";
 import { configure } from "../../../src/config/start.ts";
 import { NodesFile } from "../../../src/server/cluster/nodes-file.ts";
 import { fileScope } from "../../support/cleanup.ts";
@@ -9,19 +9,20 @@ import { tempDir } from "../../support/temp.ts";
 
 const scope = fileScope();
 
-const nodesConf = (slots: string): string =>
-  `${"a".repeat(40)} 127.0.0.1:7000@17000 myself,master - 0 0 1 connected${slots}\nvars currentEpoch 1 lastVoteEpoch 0\n`;
+const MYSELF = `${"a".repeat(40)} 127.0.0.1:7000@17000 myself,master - 0 0 1 connected\n`;
+const PEER = `${"b".repeat(40)} 127.0.0.1:7001@17001 master - 0 0 2 connected\n`;
+const VARS = "vars currentEpoch 2 lastVoteEpoch 0\n";
 
-test("a crashed master has the slots that have reached only the journal of nodes.conf", () => {
+test("a crashed node has the peers that have reached only the journal of nodes.conf", () => {
   const dir = tempDir(scope);
-  const savedSlots = () => readStoppedNode(configure(["--dir", dir]))?.view.myself.slots;
+  const hasPeers = () => hasSavedPeers(configure(["--dir", dir]));
   const file = new NodesFile(join(dir, "nodes.conf"), false);
   scope.defer(() => file.close());
-  expect(savedSlots()).toBeUndefined();
-  file.replace(nodesConf(""));
-  expect(savedSlots()).toEqual([]);
-  file.writeJournal(nodesConf(" 0-16383"));
-  expect(savedSlots()).toEqual([{ start: 0, end: 16_383 }]);
-  file.replace(nodesConf(" 0-99"));
-  expect(savedSlots()).toEqual([{ start: 0, end: 99 }]);
+  expect(hasPeers()).toBe(false);
+  file.replace(MYSELF + VARS);
+  expect(hasPeers()).toBe(false);
+  file.writeJournal(MYSELF + PEER + VARS);
+  expect(hasPeers()).toBe(true);
+  file.replace(MYSELF + VARS);
+  expect(hasPeers()).toBe(false);
 });
