@@ -12,8 +12,7 @@ import { NO_VALUES } from "../../../src/copy/sinks.ts";
 import type { StopPoint } from "../../../src/copy/source/stored/aof/cut.ts";
 import { openPaths } from "../../../src/copy/source/stored/open.ts";
 import { ackStateLines } from "../../../src/log/aof-ack-state.ts";
-import { positionLine } from "../../../src/log/aof-position.ts";
-import { formatInSyncReplicas } from "../../../src/replication/in-sync-replicas.ts";
+import { formatSavedEpoch } from "../../../src/log/position.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { decoder, failureOf, readStrings } from "../../support/copy/backups.ts";
 import { RecordingUi } from "../../support/copy/operator-ui.ts";
@@ -255,8 +254,7 @@ interface Position {
 }
 
 function annotate(dir: string, { shard = "a", epoch, offset }: Position): void {
-  const list = formatInSyncReplicas({ requiredAcks: 1, epoch, sessions: new Map() });
-  const state = { text: `${shard.repeat(40)} - ${list}`, offset };
+  const state = { text: formatSavedEpoch({ shardId: shard.repeat(40), epoch }), offset };
   appendFileSync(join(dir, INCREMENT), ackStateLines(state, undefined));
 }
 
@@ -265,7 +263,7 @@ test.each<[string, Position | undefined]>([
   ["a lower epoch", { epoch: 1, offset: 300 }],
   ["the data of another shard", { shard: "b", epoch: 7, offset: 300 }],
   ["no sync yet", undefined],
-])("with cluster-write-acks, a replica with %s loses although its file is newer", async (_, position) => {
+])("a replica with %s loses although its file is newer", async (_, position) => {
   const outdated = nodeWith("SET b old", confOf("c", TWO_REPLICAS));
   const current = nodeWith(["SET b new", ""], confOf("d", TWO_REPLICAS));
   if (position !== undefined) annotate(outdated, position);
@@ -292,8 +290,8 @@ test.each<[string, Position | undefined, Position | undefined]>([
   else expect(await failureOf(reading)).toContain("It may have acknowledged writes");
 });
 
-test.each<[string, string, string | undefined]>([
-  ["has never had a position", "", undefined],
+test.each([
+  ["has never had a position", "", "cannot tell whether"],
   ["has dropped its position", "#ACKS:\r\n#ACKED:0\r\n", "cannot tell whether"],
   ["is damaged", "?\r\n", "It may have acknowledged writes"],
 ])("the newest of two replicas' AOFs is rewritten, and %s", async (_, tail, failure) => {
@@ -302,9 +300,7 @@ test.each<[string, string, string | undefined]>([
   annotate(other, { epoch: 2, offset: 100 });
   utimesSync(join(other, INCREMENT), 1000, 1000);
   appendFileSync(join(newest, INCREMENT), tail);
-  const reading = read([newest, other]);
-  if (failure === undefined) expect((await reading).keys).toMatchObject({ b: "newest" });
-  else expect(await failureOf(reading)).toContain(failure);
+  expect(await failureOf(read([newest, other]))).toContain(failure);
 });
 
 test("a recovery ignores the AOFs of the survivors, which may have taken the lost slots", async () => {
@@ -739,7 +735,7 @@ test("the plan lists the other flushes by time, and counts those that it omits",
 
 test("the annotations of replication offsets change no stop point", async () => {
   const dir = nodeWith("");
-  const position = positionLine({ replId: "a".repeat(40), offset: 7 });
+  const position = Buffer.from(`#REPL:${"a".repeat(40)}:7\r\n`);
   for (const command of "@200; SET a 1; @201; SET a 2; MULTI; DEL a; FLUSHALL; EXEC; FLUSHALL".split(";"))
     appendFileSync(join(dir, INCREMENT), Buffer.concat([position, logOf(command.trim()), position]));
   expect(await read(dir, { untilSecond: 200 })).toMatchObject({ keys: { a: "1" }, warnings: [] });

@@ -1,56 +1,36 @@
 // Finds the AOF with the latest data in a shard that lacks its master's. The time of the last change can mislead,
-// because an outdated replica writes to its AOF when it starts or stops. With cluster-write-acks, each AOF has its
-// node's position in the replication stream, which decides as it does in an election.
+// because an outdated replica writes to its AOF when it starts or stops. So the position in the AOF decides, as it does
+// after a restart of the shard. Only the AOFs of Redis, and of its replicas, have none.
 import { OperatorError } from "../../../../client/errors.ts";
 import type { NodesConf } from "../../../../cluster/nodes-conf.ts";
 import { defaultShardId } from "../../../../cluster/state.ts";
 import { crc32a } from "../../../../io/hash.ts";
 import type { AckState } from "../../../../log/aof-ack-state.ts";
 import { AofError, AofScanner } from "../../../../log/aof-scanner.ts";
-import { parseSavedEpoch } from "../../../../log/position.ts";
+import { isAhead, NO_POSITION, parseSavedEpoch, type Position } from "../../../../log/position.ts";
 import type { OpenAof } from "./open-aof.ts";
 import { type AofShard, myselfIn } from "./shards.ts";
-
-interface Position {
-  readonly epoch: number;
-  readonly offset: number;
-}
-
-const NO_DATA: Position = { epoch: -1, offset: 0 };
 
 /** Rejects with an OperatorError or a DiskError. */
 export async function withLatestDataFirst(shard: AofShard): Promise<AofShard> {
   if (shard.hasMaster || shard.aofs.length === 1) return shard;
-  const newest = shard.aofs[0]!;
-  let latest = newest;
-  let highest = NO_DATA;
-  let damage: OperatorError | undefined;
-  let usesDirective = false;
-  let isNewestInDoubt = false;
-  for (const aof of shard.aofs) {
-    const { position, hasDroppedPosition = false, error } = await scan(aof);
-    damage ??= error;
-    usesDirective ||= position !== undefined;
-    if (aof === newest && position === undefined) {
-      isNewestInDoubt = hasDroppedPosition;
-      // A sync rewrites the AOF. So this replica has data and does not use the directive, whatever older files say.
-      if (aof.isRewritten && !hasDroppedPosition && error === undefined) return shard;
-    }
-    if (position !== undefined && isLater(position, highest)) [latest, highest] = [aof, position];
-  }
-  // Without the directive, only damage in the chosen AOF matters.
-  if (usesDirective && damage !== undefined) throw damage;
-  if (isNewestInDoubt && latest !== newest)
+  const scans: (ScanResult & { readonly aof: OpenAof })[] = [];
+  for (const aof of shard.aofs) scans.push({ aof, ...(await scan(aof)) });
+  const positioned = scans.flatMap(({ aof, position }) => (position === undefined ? [] : { aof, position }));
+  if (positioned.length === 0) return shard;
+  for (const { error } of scans) if (error !== undefined) throw error;
+  const latest = positioned.reduce((best, each) => (isAhead(each.position, best.position) ? each : best)).aof;
+  const newest = scans[0]!;
+  // A sync rewrites the AOF, so such a node has data.
+  if (newest.position === undefined && (newest.hasDroppedPosition === true || newest.aof.isRewritten))
     throw new OperatorError(
-      `cannot tell whether ${newest.path} or ${latest.path} has the later data of their shard: the first has changed last, but its node had left the shard's history or turned cluster-write-acks off. Add the master's AOF, or leave one of the two out.`,
+      `cannot tell whether ${newest.aof.path} or ${latest.path} has the later data of their shard: the first has changed last, but has no replication position. Add the master's AOF, or leave one of the two out.`,
     );
   return { ...shard, aofs: [latest, ...shard.aofs.filter((aof) => aof !== latest)] };
 }
 
-const isLater = (a: Position, b: Position): boolean => (a.epoch - b.epoch || a.offset - b.offset) > 0;
-
 interface ScanResult {
-  /** Undefined if the node has not synced, or does not use cluster-write-acks. */
+  /** Undefined if the node has not synced, or if its master keeps no in-sync list. */
   readonly position?: Position | undefined;
   /** True if the node had a position earlier, and has none now. */
   readonly hasDroppedPosition?: boolean;
@@ -82,7 +62,7 @@ function positionOf({ text, offset }: AckState, conf: NodesConf): Position | und
   const saved = parseSavedEpoch(text);
   if (saved === undefined) return undefined;
   // A replica that has changed its shard keeps the old data until its next sync.
-  return saved.shardId === shardIdIn(conf) ? { epoch: saved.epoch, offset } : NO_DATA;
+  return saved.shardId === shardIdIn(conf) ? { epoch: saved.epoch, offset } : NO_POSITION;
 }
 
 function shardIdIn(conf: NodesConf): string {
