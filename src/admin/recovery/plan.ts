@@ -4,10 +4,11 @@ import { sum } from "../../base/numbers.ts";
 import { slotsIn } from "../../base/slot-bitmap.ts";
 import { OperatorError } from "../../client/errors.ts";
 import { MAX_RECOVERY_EPOCH } from "../../cluster/packet-validation.ts";
+import { isAhead } from "../../log/position.ts";
 import { namesOf } from "../live-cluster.ts";
 import { hasNoRole, isUnreachable, type NodeLine, unfilledSlotsOf } from "../node-view.ts";
 import { firstBy } from "../placement/model.ts";
-import type { RecoverySurvey, Survivor } from "./survey.ts";
+import { isStalled, type RecoverySurvey, type Survivor } from "./survey.ts";
 
 /**
  * The lost nodes may have held elections that no survivor has seen. The survivors therefore skip at least this many
@@ -76,8 +77,10 @@ export function planRecovery(survey: RecoverySurvey): RecoveryPlan | undefined {
       masterId === undefined &&
       masters.every(({ node }) => gapsOf(node.myself.configEpoch) > gapsOf(configEpoch)),
   );
+  const waitsForLostNode = lost.length > 0 && masters.some(({ node }) => isStalled(node));
   if (
     !isInterrupted &&
+    !waitsForLostNode &&
     closed.size === 0 &&
     masters.every(({ replaces, unfilled }) => !replaces && unfilled.length === 0)
   )
@@ -134,8 +137,10 @@ function chooseCopies({ survivors, lost }: RecoverySurvey): {
         copies.push(asMaster(node, replaces));
       else detached.push(node);
     }
-    // The key count breaks a tie, because a replica that has restarted may not know its offset.
-    const best = firstBy(copies, ({ node }) => [-node.offset, -sum(node.keys.values())]);
+    const isLatest = ({ node }: PlannedMaster): boolean =>
+      !copies.some((other) => isAhead(other.node.position, node.position));
+    // The key count breaks a tie, because a Redis replica that has restarted may not know its offset.
+    const best = firstBy(copies, (copy) => [Number(!isLatest(copy)), -sum(copy.node.keys.values())]);
     if (best !== undefined) masters.push(best);
   }
   return { masters, detached };

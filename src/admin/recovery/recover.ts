@@ -3,22 +3,23 @@
 //
 // 1. Each master of the new cluster claims its slots with an epoch that no lost node can have reached. A slot without
 //    a copy is claimed as unfilled: its shard does not serve it, and the hosts do not repair the placement.
+//    The claim also resets the shard's in-sync list and its voters to nodes that have survived.
 // 2. The survivors forget the lost nodes, and so ignore their packets from then on.
 // 3. The unfilled slots get their keys from the backup, and are then served.
 import { rangesOf, rangeWords, type SlotRange } from "../../base/slot-bitmap.ts";
 import { ignoreRefused, OperatorError } from "../../client/errors.ts";
-import { readClusterInfo } from "../../client/info.ts";
+import { readClusterInfo, readInfo } from "../../client/info.ts";
 import type { Target } from "../../client/resp-client.ts";
 import { DiskError, pathAndReasonOf } from "../../io/disk.ts";
 import { pollUntil, retryWhile } from "../../io/time/polling.ts";
 import { isClusterOk } from "../../resp/info-fields.ts";
 import { copyFunctions } from "../functions.ts";
 import type { LiveCluster } from "../live-cluster.ts";
-import { type NodeView, viewOf } from "../node-view.ts";
+import { hasNoRole, type NodeView, viewOf } from "../node-view.ts";
 import type { OperatorUi } from "../operator-ui.ts";
 import { forget } from "../placement/forget.ts";
 import { planRecovery, type RecoveryPlan, UnsettledError } from "./plan.ts";
-import { surveySurvivors } from "./survey.ts";
+import { isStalled, surveySurvivors } from "./survey.ts";
 import { closingLines, planLines } from "./texts.ts";
 
 const UNSETTLED_WAIT = { intervalMs: 250, timeoutMs: 3000 };
@@ -59,7 +60,10 @@ export async function recover(
       UNSETTLED_WAIT,
     );
   const plan = await readPlan();
-  if (plan === undefined) return ui.printLine("There is nothing to recover: no master with slots is lost.");
+  if (plan === undefined)
+    return ui.printLine(
+      "There is nothing to recover: no master with slots is lost, and no shard waits for a lost node.",
+    );
   await requireSupport(cluster, plan);
   const targets = plan.masters
     .filter(({ unfilled }) => unfilled.length > 0)
@@ -81,6 +85,7 @@ export async function recover(
     await markReplicas(cluster, current);
     await claimSlots(cluster, current);
     await removeLostNodes(cluster, current);
+    await untilResumed(cluster, current);
     await markReplicas(cluster, current); // some have got a new master
     await shareFunctions(cluster, current);
     await fill?.run();
@@ -117,6 +122,17 @@ async function requireSupport(cluster: LiveCluster, { masters }: RecoveryPlan): 
 async function claimSlots(cluster: LiveCluster, plan: RecoveryPlan): Promise<void> {
   for (const { myself } of plan.detached)
     await cluster.node(myself.id).ask("CLUSTER", "REPLICATE", "NO", "ONE");
+  // A master without slots has a record too if it has replicas, and would wait for its lost voters once it gets slots.
+  const spares = plan.survivors.filter(
+    (node) =>
+      hasNoRole(node.myself) &&
+      node.status !== undefined &&
+      !plan.masters.some((master) => master.node === node),
+  );
+  for (const [i, { myself }] of spares.entries())
+    await cluster
+      .node(myself.id)
+      .ask("CLUSTER", "RECOVER", "CLAIM", plan.firstEpoch + plan.masters.length + i);
   // The surviving masters come first, so each has its new epoch before the cluster accepts writes again.
   for (const [i, { node, unfilled }] of plan.masters.entries()) {
     const link = cluster.node(node.myself.id);
@@ -161,6 +177,16 @@ async function removeLostNodes(cluster: LiveCluster, plan: RecoveryPlan): Promis
     (a, b) => Number(a.masterId === undefined) - Number(b.masterId === undefined),
   ))
     await Promise.all(nodes.map((node) => forget(node, id)));
+}
+
+/** A master that has restarted first compares its data with the surviving replicas, and may yield to one of them. */
+async function untilResumed(cluster: LiveCluster, { masters }: RecoveryPlan): Promise<void> {
+  for (const node of masters.map((master) => cluster.node(master.node.myself.id))) {
+    const hasResumed = async (): Promise<boolean> =>
+      !isStalled({ status: (await readInfo(node, "replication")).get("in_sync_status") });
+    if (!(await pollUntil(hasResumed, AGREEMENT_WAIT)))
+      throw new OperatorError(`${node.address} still serves no clients: see its log`);
+  }
 }
 
 /** A replica that runs Redis or Valkey refuses the request. */

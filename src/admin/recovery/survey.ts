@@ -3,6 +3,7 @@ import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import { slotsIn } from "../../base/slot-bitmap.ts";
 import { NodeReplyError, OperatorError, shortReasonOf } from "../../client/errors.ts";
 import { readClusterInfo } from "../../client/info.ts";
+import { NO_EPOCH, type Position } from "../../log/position.ts";
 import { infoFields, keyCountsIn, numberIn } from "../../resp/info-fields.ts";
 import type { LiveCluster } from "../live-cluster.ts";
 import { type NodeLine, type NodeView, viewOf } from "../node-view.ts";
@@ -12,13 +13,19 @@ export interface Survivor extends NodeView {
   readonly currentEpoch: number;
   /** The highest pinned database, or 0. */
   readonly highestPinned: number;
-  /** A replica's replication offset. */
-  readonly offset: number;
+  /** How much of its shard's history a replica has. */
+  readonly position: Position;
+  /** The `in_sync_status` of INFO. Undefined if the node's shard has no record. */
+  readonly status: string | undefined;
   /** True for a replica that has no keys because its master had none. */
   readonly isEmptyCopy: boolean;
   /** The key count of each slot that the node has open, or of which it has keys that may be the only copy. */
   readonly keys: ReadonlyMap<number, number>;
 }
+
+/** True for a master that serves no client until other nodes reply. */
+export const isStalled = ({ status }: Pick<Survivor, "status">): boolean =>
+  status === "recovering" || status === "blocked";
 
 export interface RecoverySurvey {
   /** The nodes that answer, each with its own view. The entry node is the first. */
@@ -79,13 +86,15 @@ async function readSurvivor(
   );
   const open = new Set(view.myself.openSlots);
   const offset = numberIn(info, "slave_repl_offset");
+  const epoch = Number(info.get("data_epoch") ?? NO_EPOCH);
   const wasLinked = info.get("master_link_down_since_seconds") !== "-1";
   return {
     ...view,
     currentEpoch: numberIn(clusterInfo, "cluster_current_epoch"),
     highestPinned: highestPinnedIn(info),
-    offset,
-    isEmptyCopy: wasLinked && offset > 1 && keyCountsIn(info).size === 0,
+    position: { epoch, offset },
+    status: info.get("in_sync_status"),
+    isEmptyCopy: (epoch !== NO_EPOCH || (wasLinked && offset > 1)) && keyCountsIn(info).size === 0,
     keys: new Map(keys.filter(([slot, count]) => count > 0 || open.has(slot))),
   };
 }

@@ -4,7 +4,7 @@ import { printableLine } from "../../base/printable.ts";
 import { rangesOf } from "../../base/slot-bitmap.ts";
 import { rangesText } from "../node-view.ts";
 import { databasesIn } from "../pinned/databases.ts";
-import type { RecoveryPlan } from "./plan.ts";
+import type { PlannedMaster, RecoveryPlan } from "./plan.ts";
 
 const FINISH_MIGRATION =
   "with slotmesh rebalance: hosts add no replica until then. Without replicas, set cluster-write-acks to 0 for that time.";
@@ -24,8 +24,8 @@ export function planLines(
     const keys = count(sum(kept.map((slot) => node.keys.get(slot) ?? 0)), "key");
     lines.push(
       replaces === undefined
-        ? `Keep ${name} as the master of ${slotsText(kept)}.`
-        : `Promote ${name} in place of ${nameOf(replaces.id)}: ${slotsText(kept)}, ${keys}, replication offset ${grouped(node.offset)}.`,
+        ? `Keep ${name} as the master of ${slotsText(kept)}${node.status === "recovering" ? ", unless a running replica has newer data" : ""}.`
+        : `Promote ${name} in place of ${nameOf(replaces.id)}: ${slotsText(kept)}, ${keys}, replication offset ${grouped(node.position.offset)}.`,
     );
   }
   const receivers = masters.filter(({ unfilled }) => unfilled.length > 0);
@@ -58,13 +58,17 @@ function databaseLines({ masters, survivors, nameOf }: RecoveryPlan, point: stri
         : `, and all of database${pinned.length === 1 ? "" : "s"} ${pinned.join(", ")}`;
     return slots.length === 0 ? [] : [`${outcome}: ${count(slots.length, "slot")} of database 0${whole}.`];
   };
-  const unchanged = masters.flatMap(({ replaces, kept }) => (replaces ? [] : kept));
+  // A master that has restarted may lack writes that a lost replica has.
+  const mayLackWrites = ({ node, replaces }: PlannedMaster): boolean =>
+    replaces !== undefined || node.status === "recovering";
+  const unchanged = masters.flatMap((master) => (mayLackWrites(master) ? [] : master.kept));
   const filled = masters.flatMap(({ unfilled }) => unfilled);
   return [
     ...lineOf("Unchanged", unchanged),
-    ...masters.flatMap(({ node, replaces, kept }) =>
-      replaces ? lineOf(`Back to the last write that ${nameOf(node.myself.id)} received`, kept) : [],
-    ),
+    ...masters.filter(mayLackWrites).flatMap(({ node, replaces, kept }) => {
+      const source = `${nameOf(node.myself.id)}${replaces ? "" : " or a running replica"}`;
+      return lineOf(`Back to the last write that ${source} received`, kept);
+    }),
     ...lineOf(point === undefined ? "Lost" : `Back to ${point}`, filled),
   ];
 }

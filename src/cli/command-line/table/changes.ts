@@ -60,7 +60,7 @@ export const CHANGE_COMMANDS = {
   },
   recover: {
     summary:
-      "make the surviving nodes a working cluster after a majority of the masters or a whole shard is lost",
+      "make the surviving nodes a working cluster after the loss of most masters, or of nodes that a shard waits for",
     synopsis: "[host:port] [--backup dir] [--dry-run] [--yes]",
     flags: {
       ...CONNECTION_FLAGS,
