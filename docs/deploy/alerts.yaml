@@ -29,7 +29,7 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} replies CLUSTERDOWN. See the runbook for a lost majority."
+          summary: "{{ $labels.instance }} replies CLUSTERDOWN. slotmesh doctor names the nodes that must return."
 
       - alert: SlotmeshNodeRestarting
         expr: resets(redis_uptime_in_seconds{job="slotmesh"}[30m]) > 2

@@ -7,6 +7,7 @@ import { reasonOf } from "../io/reason.ts";
 import { type Info, isClusterOk, keyCountsIn, numberIn } from "../resp/info-fields.ts";
 import { type Health, refusesWrites } from "./health/health.ts";
 import { measureHealth, readHealthInfo } from "./health/measure.ts";
+import { findWaitingShards, type WaitingShard } from "./health/waiting-shards.ts";
 import type { LiveCluster, LiveNode } from "./live-cluster.ts";
 import { ALL_SLOTS, isUnreachable, type NodeLine, type NodeView, viewOf } from "./node-view.ts";
 import { locateDatabases } from "./pinned/databases.ts";
@@ -35,12 +36,13 @@ export interface NodeStats {
 }
 
 export interface ClusterStatus {
-  /** True if CLUSTER INFO reports `ok` and every master that owns slots answers and has a working disk. */
+  /** True if CLUSTER INFO reports `ok` and every master that owns slots serves them and has a working disk. */
   readonly isOk: boolean;
   /** Masters that own slots and do not answer. The cluster may not have detected their failure yet. */
   readonly unreachable: readonly NodeLine[];
   /** Masters that own slots and refuse writes because of a disk error. */
   readonly unwritable: readonly NodeLine[];
+  readonly waiting: readonly WaitingShard[];
   readonly nodes: readonly NodeLine[];
   /** Statistics by node ID, or an error message for a node that does not respond. */
   readonly stats: ReadonlyMap<string, NodeStats | string>;
@@ -84,20 +86,20 @@ export class StatusCollector {
     const unreachable = nodes.filter(({ slots }, i) => slots.length > 0 && typeof stats[i]![1] === "string");
     const responding = stats.filter(([, own]) => typeof own !== "string").map(([id]) => id);
     const differingUsers = await this.#compareUsers(responding.map((id) => this.cluster.node(id)));
-    const described = nodes.map(async ({ id, slots }) => ({
-      id,
-      slots,
-      info: await infos.get(id)!.catch(() => undefined),
-    }));
+    const described = await Promise.all(
+      nodes.map(async (line) => ({ ...line, info: await infos.get(line.id)!.catch(() => undefined) })),
+    );
+    const waiting = findWaitingShards(described);
     return {
-      isOk: isOk && unreachable.length + unwritable.length === 0,
+      isOk: isOk && unreachable.length + unwritable.length + waiting.length === 0,
       unreachable,
       unwritable,
+      waiting,
       nodes,
       stats: new Map(stats),
       differingUsers,
       isPlacementUnsafe: isPlacementUnsafe(nodes, new Map(stats)),
-      databases: locateDatabases(await Promise.all(described)),
+      databases: locateDatabases(described),
     };
   }
 

@@ -252,8 +252,9 @@ function checkNodeReady(
     const wanted = replicas.filter(({ masterId }) => masterId === myself.id).length;
     const online = countOnline(replication);
     if (online < wanted) return `${nodeName} has ${online} of ${wanted} replicas online`;
-  } else if (!unreachable.has(myself.masterId) && !isInSync(healthOf(replication))) {
-    return `${nodeName} is not in sync with its master`;
+  } else if (!unreachable.has(myself.masterId)) {
+    const health = healthOf(replication);
+    if (!isInSync(health)) return `${nodeName} ${health.problem!.text}`;
   }
   const unlisted = replicas.find(({ id, masterId }) => !unreachable.has(masterId!) && !slots.includes(id));
   return unlisted && `${nodeName} does not list port ${unlisted.port} in CLUSTER SLOTS`;

@@ -66,7 +66,13 @@ const rankOf = ({ id, severity }: Finding): number =>
 
 function guaranteesOf({ nodes, isCluster }: DoctorSurvey): string[] {
   const valuesOf = (name: string): string[] => nodes.flatMap(({ settings }) => settings?.get(name) ?? []);
-  return valuesOf("appendonly").length === 0 ? [] : guaranteeLines(valuesOf, isCluster);
+  const followsRedisRules =
+    valuesOf("async-replication").length === 0 ||
+    nodes.some(
+      ({ hasSlots, settings, info }) =>
+        info?.get("in_sync_rules") === "redis" || (hasSlots && settings?.has("async-replication") === false),
+    );
+  return valuesOf("appendonly").length === 0 ? [] : guaranteeLines(valuesOf, isCluster, followsRedisRules);
 }
 
 function domainsOf({ nodes }: DoctorSurvey): Domain[] {

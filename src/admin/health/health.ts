@@ -7,8 +7,8 @@ import { type Info, numberedIn, numberIn } from "../../resp/info-fields.ts";
 /** A field that `readHealthInfo` adds to the INFO of a node after a failed save. */
 export const STOPPED_BY_SAVE = "stopped_by_save_error";
 
-/** The problems of replication. A node without them has its master's data. */
-const SYNC_PROBLEMS = ["loading", "full-sync", "disconnected", "lagging"] as const;
+/** The problems of replication. A node without them has its master's data, and its master waits for it. */
+const SYNC_PROBLEMS = ["loading", "full-sync", "disconnected", "lagging", "unlisted"] as const;
 export type ProblemKind =
   (typeof SYNC_PROBLEMS)[number] | "persistence" | "settings" | "index-memory" | "indexing";
 
@@ -38,7 +38,10 @@ export function healthOf(node: Info, master?: Info): Health {
     master && Math.max(0, numberIn(master, "master_repl_offset") - numberIn(node, "master_repl_offset"));
   const problem = lagBytes
     ? lagProblem(node, lagBytes)
-    : (findPersistenceProblem(node) ?? findSettingsProblem(node) ?? findIndexProblem(node, master));
+    : (findPersistenceProblem(node) ??
+      findSettingsProblem(node) ??
+      findListProblem(node) ??
+      findIndexProblem(node, master));
   return { problem, lagBytes, ...(node.has("warm_up_in_progress") && { isWarmingUp: true }) };
 }
 
@@ -83,6 +86,12 @@ function findPersistenceProblem(node: Info): Problem | undefined {
     text: "cannot write to its disk, which may be full or read-only; see its log",
   };
 }
+
+/** The node omits the field if it is barred from failovers, or if Redis's rules apply. */
+const findListProblem = (node: Info): Problem | undefined =>
+  node.has("in_sync_joining")
+    ? { kind: "unlisted", text: "is not on its master's in-sync list yet, and cannot be elected" }
+    : undefined;
 
 const findSettingsProblem = (node: Info): Problem | undefined =>
   node.has("cluster_settings_outdated")

@@ -12,6 +12,9 @@ import { type Health, healthOf, isInSync, STOPPED_BY_SAVE } from "./health.ts";
 export const MAX_LAG_MS = 1000;
 const POLL_INTERVAL_MS = 50;
 
+const isCatchingUp = ({ problem }: Health): boolean =>
+  problem?.kind === "lagging" || problem?.kind === "unlisted";
+
 /** INFO does not show whether a failed save stops writes. PING is then refused like a write. */
 export async function readHealthInfo(node: Requester): Promise<Info> {
   const info = await readInfo(node);
@@ -21,8 +24,8 @@ export async function readHealthInfo(node: Requester): Promise<Info> {
 }
 
 /**
- * Gives a replica `MAX_LAG_MS` to reach its master's offset. A single comparison of the offsets would mistake a
- * busy shard for a lagging one.
+ * Gives a replica `MAX_LAG_MS` to reach its master's offset, and its in-sync list. A single comparison of the offsets
+ * would mistake a busy shard for a lagging one.
  * @param readNode reads the replica's INFO again
  */
 export async function measureHealth(
@@ -32,7 +35,7 @@ export async function measureHealth(
 ): Promise<Health> {
   const deadlineMs = processMs() + MAX_LAG_MS;
   let health = healthOf(node, master);
-  for (let polls = 0, isLast = false; health.problem?.kind === "lagging" && !isLast; polls++) {
+  for (let polls = 0, isLast = false; isCatchingUp(health) && !isLast; polls++) {
     if (polls > 0) await pause(POLL_INTERVAL_MS);
     isLast = processMs() >= deadlineMs;
     health = healthOf(await readNode(), master);

@@ -117,7 +117,7 @@ export class HostAgent {
     this.#nodeProblem = this.#checks.find(({ problem }) => problem !== undefined)?.problem;
   }
 
-  /** A master whose disk fails refuses writes, but the cluster does not replace it, because it still answers. */
+  /** A master whose disk fails refuses writes. A planned failover replaces it sooner than the node timeout does. */
   async #watchNodes(): Promise<void> {
     const { settings, pool, log, onChange } = this.parts;
     await this.checkNodes();

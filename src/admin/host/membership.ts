@@ -237,23 +237,24 @@ function chooseSeed({ peers }: HostSurvey, own: readonly NodeReport[]): NodeRepo
 
 /** The cluster may have a value that is neither in this host's file nor cluster state. */
 async function findWeakerSetting(ask: Ask, node: NodeReport, seed: NodeReport): Promise<string | undefined> {
-  const names = ["cluster-write-acks", PINNED_DIRECTIVE, "databases"];
+  const names = ["async-replication", "cluster-write-acks", PINNED_DIRECTIVE, "databases"];
   const read = async ({ address }: NodeReport): Promise<ReadonlyMap<string, unknown>> =>
     fieldsOf(await ask(address, "CONFIG", "GET", ...names));
   const [own, wanted] = await Promise.all([read(node), read(seed)]);
   const name = names
     .filter((each) => each !== "databases" || wanted.get(PINNED_DIRECTIVE) === "yes")
-    .find((each) => strengthOf(own.get(each)) < strengthOf(wanted.get(each)));
+    .find((each) => strengthOf(each, own.get(each)) < strengthOf(each, wanted.get(each)));
   return (
     name &&
     `the cluster has ${name} ${wanted.get(name)}, but this host has ${own.get(name)}: set it in the file`
   );
 }
 
-const strengthOf = (value: unknown): number => (value === "yes" ? 1 : Number(value) || 0);
+const strengthOf = (name: string, value: unknown): number =>
+  value === (name === "async-replication" ? "no" : "yes") ? 1 : Number(value) || 0;
 
 function describeLostMaster({ id }: NodeLine, { nodes }: NodeView): string {
   return nodes.some((line) => line.masterId === id && !isUnreachable(line))
-    ? `waiting for a replica to replace the lost master ${id}, which needs a majority of the masters and, with cluster-write-acks, enough in-sync replicas; otherwise run slotmesh recover`
+    ? `waiting for a replica to replace the lost master ${id}, which needs a majority of the masters and a replica of its in-sync list; otherwise run slotmesh recover`
     : `the lost master ${id} has no running replica, and an empty node does not take its slots: see slotmesh recover`;
 }

@@ -28,12 +28,13 @@ const CATCH_UP_WAIT = { intervalMs: POLL_INTERVAL_MS, timeoutMs: 2000 };
 /** The former masters redirect clients for this long, so that the clients learn the new masters. */
 const REDIRECT_MS = 500;
 /**
- * The problems with which a replica may still replace a stopping master, best first. A manual failover loses no
- * write, whereas the election after the stop would lose what the replica lacks.
+ * The problems with which a replica may still replace a stopping master, best first. A manual failover first
+ * brings the replica up to date, whereas after the stop only a replica of the in-sync list can be elected.
  */
 const TOLERATED: readonly (ProblemKind | undefined)[] = [
   undefined,
   "indexing",
+  "unlisted",
   "lagging",
   "index-memory",
   "persistence",

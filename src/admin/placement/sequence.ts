@@ -60,7 +60,7 @@ export function orderMoves(inventory: Inventory, moves: readonly Move[]): Step[]
 
 /**
  * Attaches the spares before any other step. A shard with fewer replicas than `cluster-write-acks` refuses writes,
- * and cannot fail over, because its lost replicas remain on its in-sync list.
+ * and its lost replicas remain on its in-sync list until others replace them.
  */
 export function withSparesFirst(nodes: readonly PlacedNode[], steps: readonly Step[]): Step[] {
   const spares = new Set(shardsOf(nodes).flatMap((shard) => (isSpare(shard) ? shard.master.id : [])));

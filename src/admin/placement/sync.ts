@@ -14,9 +14,8 @@ const BUSY_PROBLEMS: ReadonlySet<string | undefined> = new Set(["loading", "full
 const LOADING: Info = new Map([["loading", "1"]]);
 
 /**
- * Waits until each replica has reached an offset that its master had while it was streaming to all of them. With
- * `cluster-write-acks`, the stream up to that offset announces them as in sync. Rejects with an OperatorError if
- * a node fails or a replica is stuck.
+ * Waits until each replica has reached an offset that its master had while it was streaming to all of them. Each
+ * must also be on the in-sync list, if it can be. Rejects with an OperatorError if a node fails or a replica is stuck.
  * @param candidate the ID of a replica that must also be able to take over
  */
 export async function untilInSync(

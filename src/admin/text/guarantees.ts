@@ -8,15 +8,18 @@ export type ValuesOf = (name: Name) => readonly string[];
 /** The time that an election adds to the detection of a failure. */
 const ELECTION_MS = 1000;
 
-/** Where the nodes differ, the lines describe the weakest setting. */
-export function guaranteeLines(valuesOf: ValuesOf, isCluster: boolean): string[] {
+/**
+ * Where the nodes differ, the lines describe the weakest setting.
+ * @param followsRedisRules true if some shard has no in-sync list, because of Redis or Valkey masters
+ */
+export function guaranteeLines(valuesOf: ValuesOf, isCluster: boolean, followsRedisRules = false): string[] {
   const lacksTimestamps =
     valuesOf("appendonly").includes("yes") && valuesOf("aof-timestamp-enabled").includes("no");
   const exception = valuesOf("maxmemory-exempt-databases").some(Boolean)
     ? " outside its maxmemory-exempt-databases"
     : "";
   return [
-    ...(isCluster ? [failoverLoss(valuesOf), failoverTime(valuesOf)] : []),
+    ...(isCluster ? [failoverLoss(valuesOf, followsRedisRules), failoverTime(valuesOf)] : []),
     diskLoss(valuesOf, isCluster ? "a whole shard" : "the server"),
     ...(valuesOf("maxmemory-policy").some((policy) => policy !== "noeviction")
       ? [`A full node evicts keys${exception}. With maxmemory-policy noeviction, it refuses writes instead.`]
@@ -27,15 +30,16 @@ export function guaranteeLines(valuesOf: ValuesOf, isCluster: boolean): string[]
   ];
 }
 
-function failoverLoss(valuesOf: ValuesOf): string {
-  const values = valuesOf("cluster-write-acks");
+function failoverLoss(valuesOf: ValuesOf, followsRedisRules: boolean): string {
   const loss = "A failover can lose the latest acknowledged writes.";
-  if (values.length < valuesOf("cluster-node-timeout").length)
-    return `${loss} min-replicas-to-write limits the loss.`;
-  const acks = Math.min(...values.map(Number));
-  return acks > 0
-    ? `With cluster-write-acks ${acks}, acknowledged writes survive the loss of ${count(acks, "node")} per shard.`
-    : `${loss} cluster-write-acks 1, with two replicas per master, prevents that.`;
+  if (followsRedisRules) return `${loss} min-replicas-to-write limits the loss.`;
+  if (valuesOf("async-replication").includes("yes")) return `${loss} async-replication no prevents that.`;
+  const acks = Math.min(...valuesOf("cluster-write-acks").map(Number));
+  const alone =
+    acks > 0
+      ? `With cluster-write-acks ${acks}, each is on at least ${count(acks + 1, "node")}.`
+      : "A master without in-sync replicas keeps writing, and has the only copy. With cluster-write-acks 1, it refuses writes instead.";
+  return `A failover loses no acknowledged write. ${alone}`;
 }
 
 function failoverTime(valuesOf: ValuesOf): string {

@@ -1,5 +1,6 @@
 // Formats the output of `slotmesh status`: a table, or one line of JSON with `--json`.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
+import { WAIT_REMEDY, waitText } from "../../admin/health/waiting-shards.ts";
 import { namesOf } from "../../admin/live-cluster.ts";
 import { countSlots, type NodeLine, rangesText } from "../../admin/node-view.ts";
 import { locationLines } from "../../admin/pinned/location.ts";
@@ -64,6 +65,7 @@ export function statusTable(status: ClusterStatus): string {
       if (typeof own === "string") return inColour(`${text.trimEnd()}  ${own}`, "red");
       return text.replace(roleOf(line), (role) => inColour(role, ROLE_COLOURS[roleOf(line)]));
     }),
+    ...status.waiting.map((shard) => inColour(`${waitText(shard, nameOf)}. ${WAIT_REMEDY}`, "red")),
     ...locationLines(status.databases ?? [], nameOf),
     ...inOrder.flatMap(({ id }) => {
       const own = stats.get(id);
@@ -109,6 +111,7 @@ const jsonStats = (stats: NodeStats): Readonly<Record<string, string | number | 
 export function statusJson({
   isOk,
   unreachable,
+  waiting,
   nodes,
   stats,
   differingUsers,
@@ -125,6 +128,7 @@ export function statusJson({
       masterId,
       slots: slots.map(({ start, end }) => [start, end]),
       ...(typeof own === "object" ? jsonStats(own) : { failure: own }),
+      waitingFor: waiting.find((shard) => shard.masterId === id)?.awaitedIds,
       differingUsers: differingUsers.get(id),
     };
   });

@@ -62,6 +62,8 @@ export interface NodeState extends Member {
   readonly reading: Reading;
   /** The pinned databases whose slots the node owns. Present if the cluster has pinned databases. */
   readonly databases?: readonly number[];
+  /** Present on a master whose shard waits for nodes of its in-sync list. Names those nodes, and the remedy. */
+  readonly waitNotice?: string;
 }
 
 export interface Migration {

@@ -1,7 +1,9 @@
 // Combines a topology with the nodes' metrics into a snapshot, and sums a snapshot into a point of the charts.
+import { findWaitingShards, WAIT_REMEDY, waitText } from "../../admin/health/waiting-shards.ts";
 import { databasesIn, highestPinnedIn } from "../../admin/pinned/databases.ts";
 import { byNumber } from "../../base/numbers.ts";
 import { addressText } from "../../client/address.ts";
+import type { Info } from "../../resp/info-fields.ts";
 import type { NodeMetrics, NodeState, Point, Reading, Snapshot } from "./model.ts";
 import { lagBetween } from "./node-metrics.ts";
 import type { ProbeResult } from "./probe.ts";
@@ -19,18 +21,30 @@ export function snapshotOf(
     if (host === "" || port === 0) return id.slice(0, 8);
     return isOneHost ? String(port) : addressText({ host, port });
   };
-  const infos = [...results.values()].flatMap((result) => (result.kind === "reachable" ? result.info : []));
-  const highestPinned =
-    kind === "cluster" ? Math.max(0, ...infos.map(({ fields }) => highestPinnedIn(fields))) : 0;
+  const infos = [...results.values()].flatMap((result) => infoIn(result) ?? []);
+  const highestPinned = kind === "cluster" ? Math.max(0, ...infos.map(highestPinnedIn)) : 0;
+  const names = new Map(members.map((member) => [member.id, nameOf(member)]));
+  const waitNotices = new Map(
+    findWaitingShards(members.map((member) => ({ ...member, info: infoIn(results.get(member.id)!) }))).map(
+      (shard) => [
+        shard.masterId,
+        `Slots are down, because ${waitText(shard, (id) => names.get(id) ?? id.slice(0, 8))}. ${WAIT_REMEDY}`,
+      ],
+    ),
+  );
   const stateOfNode = ({ address: _address, ...member }: LocatedMember): NodeState => ({
     ...member,
     name: nameOf(member),
     reading: readingOf(results.get(member.id)!, results.get(member.masterId ?? "")),
     ...(highestPinned > 0 && { databases: databasesIn(member.slots, highestPinned) }),
+    ...(waitNotices.has(member.id) && { waitNotice: waitNotices.get(member.id)! }),
   });
   const nodes = members.map(stateOfNode).toSorted((a, b) => byNumber.compare(a.name, b.name));
-  return { kind, state: overallState(nodes, isServing), nodes, migrations };
+  return { kind, state: overallState(nodes, isServing && waitNotices.size === 0), nodes, migrations };
 }
+
+const infoIn = (result: ProbeResult): Info | undefined =>
+  result.kind === "reachable" ? result.info.fields : undefined;
 
 function readingOf(own: ProbeResult, master: ProbeResult | undefined): Reading {
   if (own.kind !== "reachable") return own;

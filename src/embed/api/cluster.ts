@@ -273,7 +273,7 @@ export interface EmbeddedCluster extends EmbeddedDeployment {
 
 /**
  * Starts a cluster in this process. Resolves when all slots are assigned, all nodes agree about the topology,
- * and every replica is in sync with its master.
+ * and every replica is in sync with its master and can replace it.
  *
  * Rejects with a StartError if an option is invalid or a node cannot start. Rejects with an Error that
  * describes the unmet condition if the cluster is not ready within `timeoutMs`. In both cases, all nodes are

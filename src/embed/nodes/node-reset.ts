@@ -31,7 +31,7 @@ export const RESTART_DIRECTIVES: ReadonlySet<Name> = new Set<Name>([
  */
 const MAX_UNBLOCK_ROUNDS = 100;
 /**
- * Maximum time that `finishRequests` waits for replies to be written. With `cluster-write-acks`, the reply to
+ * Maximum time that `finishRequests` waits for replies to be written. In a cluster, the reply to
  * a write is delayed until replicas have acknowledged the write, and those replicas may be down.
  */
 const REPLY_TIMEOUT_MS = 1000;

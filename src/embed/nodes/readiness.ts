@@ -1,5 +1,6 @@
 // Waits for an embedded cluster to become healthy. The checks read each node's state directly, because
 // polling with commands would slow down the startup of a large cluster.
+import { isJoiningList } from "../../cluster/failover/in-sync/joining.ts";
 import {
   isInHandshake,
   isMaster,
@@ -57,7 +58,7 @@ const NO_NODES: ReadonlySet<NodeId> = new Set();
 
 /**
  * Checks that a node is in the `ok` state, is connected to all other nodes, and sees every replica as synced.
- * Returns the first unmet condition. Throws an Error if the node is not running.
+ * A replica must be able to take over. Returns the first unmet condition. Throws an Error if the node is not running.
  * @param stopped IDs of stopped nodes; these nodes need not be reachable, but must not own slots
  */
 export function checkNodeHealth({ running, port }: EmbeddedNode, stopped = NO_NODES): UnmetCondition {
@@ -77,7 +78,8 @@ export function checkNodeHealth({ running, port }: EmbeddedNode, stopped = NO_NO
   }
   if (isReplica(myself)) {
     const isInSync = replication.masterLinkUp && replication.offset > 0;
-    return isInSync ? undefined : `port ${port} is not in sync with its master`;
+    if (!isInSync) return `port ${port} is not in sync with its master`;
+    return isJoiningList(state) ? `port ${port} is not on its master's in-sync list yet` : undefined;
   }
   const online = running.replication.master.replicas.filter(({ phase }) => phase === "online").length;
   const wanted = state.replicasOf(myself).filter(({ id }) => !stopped.has(id)).length;

@@ -72,7 +72,7 @@ test("the printed commands give a cluster with TLS and users in which doctor fin
   expect(filesIn(hosts[0]!.folder)).toEqual(filesIn(join(directory, "hosts", ADDRESSES[0]!)));
   for (const text of [initOutput, await slotmesh("doctor")])
     expect(text).toMatch(
-      /can lose .* cluster-write-acks 1.*\n.*cluster-node-timeout.*\n.*appendfsync always/,
+      /loses no acknowledged write.* cluster-write-acks 1.*\n.*cluster-node-timeout.*\n.*appendfsync always/,
     );
 });
 

@@ -10,7 +10,8 @@ import { type Draft, listOf, subject } from "./draft.ts";
 
 /** The settings whose difference is dangerous, each with the consequence. */
 const RISKS: { readonly [N in Name]?: readonly [severity: Severity, consequence: string] } = {
-  "cluster-write-acks": ["serious", "A failover can lose acknowledged writes, or elect no replica."],
+  "async-replication": ["serious", "A failover can lose the writes that some nodes acknowledge."],
+  "cluster-write-acks": ["serious", "A failover changes how many replicas a write needs."],
   "cluster-node-timeout": ["warning", "The nodes detect a failure at different times."],
   "cluster-require-full-coverage": ["warning", "Only some nodes keep serving when a shard is lost."],
   "cluster-allow-reads-when-down": ["warning", "Only some nodes serve reads while the cluster is down."],
@@ -27,6 +28,7 @@ const RISKS: { readonly [N in Name]?: readonly [severity: Severity, consequence:
 
 /** The values that cannot lose data, for the settings of which another value can. */
 const SAFE_VALUES: Readonly<Record<string, string>> = {
+  "async-replication": "no",
   "cluster-write-acks": "the highest value",
   appendonly: "yes",
   appendfsync: "always",

@@ -42,9 +42,9 @@ export const hasKeys = ({ info }: NodeFacts): boolean => keyCountsIn(info).size 
 export const isFilling = ({ view }: NodeFacts): boolean =>
   view !== undefined && unfilledSlotsOf(view.myself).length > 0;
 
-/** With cluster-write-acks, a replica must save a fence before it answers a candidate. */
-export const cannotJoinElection = ({ info, settings }: NodeFacts): boolean =>
-  info?.get("cluster_config_last_write_status") === "err" && numberIn(settings, "cluster-write-acks") > 0;
+/** A candidate must save its promise before it asks for votes. */
+export const cannotJoinElection = ({ info }: NodeFacts): boolean =>
+  info?.get("cluster_config_last_write_status") === "err" && info.get("in_sync_rules") === "slotmesh";
 
 /** The remedy for slots that have no running master, and that no election will give one. */
 export function lostMastersRemedy(nodes: readonly NodeFacts[]): string {
@@ -73,15 +73,14 @@ export function lostMastersRemedy(nodes: readonly NodeFacts[]): string {
 }
 
 /**
- * Returns the most current replica of each master that is down, unless the restarted master would promote that replica
- * by itself. The replica's settings and version stand in for the master's.
+ * Returns the most current replica of each Redis or Valkey master that is down. Such a master does not compare its data
+ * with that of its replicas when it restarts. The replica's settings and version stand in for the master's.
  */
 function replicasAheadOfSnapshots(nodes: readonly NodeFacts[]): NodeFacts[] {
   const candidates = nodes.filter(
-    ({ info, settings, flags }) =>
+    ({ info }) =>
       info?.get("aof_enabled") === "0" &&
-      (!info.has("slotmesh_version") || flags.has("nofailover")) &&
-      numberIn(settings, "cluster-write-acks") === 0 &&
+      !info.has("slotmesh_version") &&
       info.get("master_link_status") === "down" &&
       info.get("master_link_down_since_seconds") !== "-1",
   );

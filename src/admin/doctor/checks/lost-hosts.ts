@@ -15,6 +15,7 @@ const CONSEQUENCES: ReadonlySet<FindingId> = new Set<FindingId>([
   "writes-at-risk",
   "fewer-replicas",
   "replica-disconnected",
+  "replica-unlisted",
 ]);
 
 /** A node that is loading, or that has a bad certificate, is running. */
@@ -29,14 +30,16 @@ export function withLostHosts({ nodes }: DoctorSurvey, drafts: readonly Draft[])
   const names = listOf(lost.map(([first]) => first!.hostname ?? first!.host));
   const lostMasters = lost.flat().filter(({ hasSlots }) => hasSlots).length;
   const hasMajority = 2 * lostMasters < nodes.filter(({ hasSlots }) => hasSlots).length;
-  const needsOperator = drafts.some(({ id }) => id === "slots-uncovered" || id === "failover-blocked");
+  const needsOperator = drafts.some(({ id }) =>
+    ["slots-uncovered", "shard-waiting", "failover-blocked"].includes(id),
+  );
   const cause: Draft = {
     id: "host-down",
     severity: drafts.some(({ severity }) => severity === "serious") ? "serious" : "warning",
     message: `${lost.length === 1 ? `Host ${names} is down: none of its` : `Hosts ${names} are down: none of their`} nodes answers.`,
     remedy:
       hasMajority && !needsOperator
-        ? 'Once replicas have replaced its masters, start the host with its data, and stop no other host meanwhile. If its disk is lost, start slotmesh host with an empty directory under the same address. See the runbook "A lost host".'
+        ? 'Start the host with its data, and stop no other host meanwhile. If its disk is lost, start slotmesh host with an empty directory under the same address. See the runbook "A lost host".'
         : lostMastersRemedy(nodes),
     nodes: lost.flat(),
   };

@@ -30,11 +30,12 @@ export function* checkPersistence({ isCluster, nodes }: DoctorSurvey): Iterable<
   const withoutAof = nodes.filter(({ info, settings }) => settings && info?.get("aof_enabled") === "0");
   const hasSavePoints = ({ settings }: NodeFacts): boolean => settings?.get("save") !== "";
   const remedy = ENABLE_AOF[isCluster ? "cluster" : "standalone"];
+  const hasLists = nodes.some(({ info }) => info?.has("in_sync_rules"));
   const volatile = withoutAof.filter((node) => !hasSavePoints(node));
   yield {
     id: "no-persistence",
     severity: "warning",
-    message: `${subject(volatile, "node", "has", "have")} neither an AOF nor save points. A master that restarts before a failover returns empty, and can empty its replicas.`,
+    message: `${subject(volatile, "node", "has", "have")} neither an AOF nor save points. ${hasLists ? "If all nodes of a shard restart, its keys are lost." : "A master that restarts before a failover returns empty, and can empty its replicas."}`,
     remedy,
     nodes: volatile,
   };

@@ -98,10 +98,9 @@ function* checkQuorum(
   setting: (typeof QUORUM_SETTINGS)[number],
   hasDomains: boolean,
 ): Iterable<Draft> {
-  // Only slotmesh replicas that can be promoted acknowledge writes for cluster-write-acks.
-  const counts = ({ info, flags }: NodeFacts): boolean =>
-    setting !== "cluster-write-acks" ||
-    (!flags.has("nofailover") && (info === undefined || info.has("slotmesh_version")));
+  // A replica that may not be elected is not on the in-sync list.
+  const counts = ({ flags }: NodeFacts): boolean =>
+    setting !== "cluster-write-acks" || !flags.has("nofailover");
   const largestLoss = (members: readonly NodeFacts[]): number =>
     hasDomains
       ? Math.max(...Array.from(Map.groupBy(members, ({ domain }) => domain).values(), ({ length }) => length))
@@ -166,9 +165,17 @@ function* checkLinks(nodes: readonly NodeFacts[]): Iterable<Draft> {
   yield {
     id: "replica-lagging",
     severity: "warning",
-    message: `${subject(lagging, "replica", "is", "are")} more than ${MAX_LAG_MS / 1000} s behind the master, by up to ${sizeText(worstBytes)}. A failover may lose those writes.`,
+    message: `${subject(lagging, "replica", "is", "are")} more than ${MAX_LAG_MS / 1000} s behind the master, by up to ${sizeText(worstBytes)}. Such a replica cannot take over without a loss.`,
     remedy: "Check the replica's CPU, disk and network, or spread the writes: slotmesh rebalance --by load",
     nodes: lagging,
+  };
+  const unlisted = nodes.filter(({ health }) => health?.problem?.kind === "unlisted");
+  yield {
+    id: "replica-unlisted",
+    severity: "warning",
+    message: `${subject(unlisted, "connected replica", "is", "are")} not on the master's in-sync list, and cannot be elected.`,
+    remedy: "A replica is listed within seconds of its sync. If it is not, the master's log has the cause.",
+    nodes: unlisted,
   };
   const indexing = nodes.filter(({ health }) => health?.problem?.kind === "indexing");
   yield {

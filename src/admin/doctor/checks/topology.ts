@@ -60,11 +60,14 @@ function* checkReachability(nodes: readonly NodeFacts[]): Iterable<Draft> {
 /** The settings of the nodes that answer stand in for those of a master that is down. */
 function masterRemedy(nodes: readonly NodeFacts[]): string {
   const answering = nodes.filter(({ failure }) => failure === undefined);
+  const rules = new Set(answering.flatMap(({ info }) => info?.get("in_sync_rules") ?? []));
+  if (rules.size === 1 && rules.has("slotmesh"))
+    return "Start the node with its data. It serves only if no node of its in-sync list has newer data.";
   const isDurable = ({ info, settings }: NodeFacts): boolean =>
     info?.get("aof_enabled") === "1" && settings?.get("appendfsync") === "always";
   return answering.every(isDurable)
     ? "Start the node with its data. With appendfsync always, its files have every acknowledged write. If they are lost, first wait for a replica to take over."
-    : "Wait for a replica to take over, then start the node. Without cluster-write-acks, a master that returns earlier with older data can overwrite its replicas.";
+    : "Wait for a replica to take over, then start the node. A master that returns earlier with older data can overwrite its replicas.";
 }
 
 function* checkSlots({ nodes, redisCli }: DoctorSurvey): Iterable<Draft> {

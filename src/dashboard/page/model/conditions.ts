@@ -19,11 +19,12 @@ export function overallCondition({ isStale, snapshot }: LiveState): Condition {
   return snapshot === undefined ? { tone: "neutral", text: "Connecting" } : STATES[snapshot.state];
 }
 
-export function nodeCondition({ health, reading }: NodeState): Condition {
+export function nodeCondition({ health, reading, waitNotice }: NodeState): Condition {
   if (health === "failed") return { tone: "bad", text: "failed" };
   if (health === "suspected") return { tone: "warning", text: "suspected" };
   if (reading.kind !== "reachable")
     return { tone: reading.kind === "loading" ? "warning" : "bad", text: reading.kind };
+  if (waitNotice !== undefined) return { tone: "bad", text: "waiting" };
   if (reading.link === "down") return { tone: "warning", text: "link down" };
   if (reading.link === "syncing") return { tone: "warning", text: "syncing" };
   return { tone: "good", text: "ok" };
@@ -33,5 +34,5 @@ export const hasProblem = (node: NodeState): boolean => nodeCondition(node).tone
 
 /** True if clients can use the slots of this owner. */
 export function isServing(owner: NodeState | undefined): boolean {
-  return owner?.reading.kind === "reachable" && owner.health !== "failed";
+  return owner?.reading.kind === "reachable" && owner.health !== "failed" && owner.waitNotice === undefined;
 }

@@ -1,4 +1,5 @@
 import type { VNode } from "preact";
+import { Problems } from "../components/problems.tsx";
 import { DoctorSummary } from "../doctor/summary.tsx";
 import { useDashboard } from "../hooks/dashboard.ts";
 import { SlotMap } from "../map/slot-map.tsx";
@@ -9,9 +10,12 @@ import { Shards } from "./shards.tsx";
 import { Totals } from "./totals.tsx";
 
 export function Overview(): VNode {
-  const { kind } = useDashboard().snapshot;
+  const { kind, nodes } = useDashboard().snapshot;
   return (
     <>
+      {nodes.map(({ id, waitNotice }) => (
+        <Problems key={id} error={waitNotice} />
+      ))}
       <Totals />
       {kind === "cluster" && <SlotMap />}
       {kind === "cluster" && <DoctorSummary />}

@@ -135,6 +135,8 @@ const SUSPECTED: Change = { ...DOWN, flags: new Set(["fail?"]) };
 const DENIED: Change = { failure: { kind: "denied", reason: "WRONGPASS" } };
 const UNLINKED: Change = { info: { master_link_status: "down" } };
 const NO_FAILOVER: Change = { flags: new Set(["nofailover"]) };
+const UNSAVED: Change = { info: { in_sync_rules: "slotmesh", cluster_config_last_write_status: "err" } };
+const waitingFor = (ids: string): Change => ({ info: { in_sync_waiting_for: ids } });
 const ALL = "a:1 a:3 b:1 b:2 c:2 c:3";
 const FULL = { maxmemory: 100 };
 
@@ -178,6 +180,33 @@ const CASES: Record<FindingId, readonly Case[]> = {
     ["one slot", safe({ "a:1": { slots: [{ start: 1, end: 5460 }] } }), "serious", ALL],
     ["the owner is down", safe({ "a:1": DOWN })],
   ],
+  "shard-waiting": [
+    ["an unlisted replica", safe({ "a:1": FAILED, "b:1": waitingFor("a:1") }), "serious", "a:1"],
+    ["a restarted master", safe({ "a:1": waitingFor("b:1"), "b:1": DOWN }), "serious", "b:1"],
+    ["the node has returned", safe({ "a:1": waitingFor("b:1") })],
+    [
+      "another replica is listed",
+      cluster("abc bca cab", {
+        "a:1": FAILED,
+        "b:1": waitingFor("a:1"),
+        "c:1": { info: { in_sync_status: "listed" } },
+      }),
+    ],
+  ],
+  "redis-rules": [
+    ["Redis's rules", info("a:1", { in_sync_rules: "redis" }), "warning", "a:1"],
+    ["the directive", info("all", { in_sync_rules: "async" })],
+    ["slotmesh's rules", info("all", { in_sync_rules: "slotmesh" })],
+  ],
+  "replica-unlisted": [
+    [
+      "it has yet to join",
+      safe({ "b:1": { health: healthOf(fields({ in_sync_joining: 1 })) } }),
+      "warning",
+      "b:1",
+    ],
+    ["it is barred", safe({ "b:1": { health: healthOf(fields({ in_sync_status: "unlisted" })) } })],
+  ],
   "failover-blocked": [
     ["no replica runs", safe({ "a:1": FAILED, "b:1": DOWN }), "serious", "a:1"],
     ["a replica runs", safe({ "a:1": FAILED })],
@@ -188,14 +217,8 @@ const CASES: Record<FindingId, readonly Case[]> = {
       "serious",
       "a:1 b:2",
     ],
-    [
-      "as many lost replicas as acks",
-      acks("abc bca cab", 1, { "a:1": FAILED, "b:1": DOWN }),
-      "serious",
-      "a:1",
-    ],
-    ["fewer lost replicas than acks", acks("abc bca cab", 2, { "a:1": FAILED, "b:1": DOWN })],
-    ["no acks", acks("abc bca cab", 0, { "a:1": FAILED, "b:1": DOWN })],
+    ["the replica cannot save a promise", safe({ "a:1": FAILED, "b:1": UNSAVED }), "serious", "a:1"],
+    ["another replica can", cluster("abc bca cab", { "a:1": FAILED, "b:1": UNSAVED })],
   ],
   "node-unreachable": [
     ["a master", safe({ "a:1": DOWN }), "serious", "a:1"],
@@ -287,12 +310,8 @@ const CASES: Record<FindingId, readonly Case[]> = {
   ],
   "writes-refused": [
     ["1 of 2 replicas", acks("ab bca cab", 2), "serious", "a:1"],
-    [
-      "a Redis replica",
-      acks(SAFE, 1, { "b:1": { info: { slotmesh_version: undefined } } }),
-      "serious",
-      "a:1",
-    ],
+    ["a barred replica", acks(SAFE, 1, { "b:1": NO_FAILOVER }), "serious", "a:1"],
+    ["a Redis replica", acks(SAFE, 1, { "b:1": { info: { slotmesh_version: undefined } } })],
     ["min-replicas-to-write", setting("a:1", { "min-replicas-to-write": 2 }), "serious", "a:1"],
     ["2 of 2 replicas", acks("abc bca cab", 2)],
   ],
@@ -457,6 +476,7 @@ const CASES: Record<FindingId, readonly Case[]> = {
   "settings-differ": [
     ...(
       [
+        ["async-replication", "serious"],
         ["cluster-write-acks", "serious"],
         ["cluster-node-timeout", "warning"],
         ["appendonly", "warning"],
@@ -544,6 +564,22 @@ test.each([
 ])("with appendfsync %s, the remedy for a master that is down begins: %s", (appendfsync, remedy) => {
   const { findings } = diagnose(safe({ all: { settings: { appendfsync } }, "a:1": DOWN }));
   expect(findings.find(({ id }) => id === "node-unreachable")?.remedy).toContain(remedy);
+});
+
+test("a shard that waits names the nodes, and recover", () => {
+  const survey = cluster("abc bca cab", { "a:1": waitingFor("b:1 c:1"), "b:1": DOWN, "c:1": DOWN });
+  expect(diagnose(survey).findings[0]).toMatchObject({
+    message: expect.stringContaining("the shard of a:1 waits for b:1 and c:1"),
+    remedy: expect.stringMatching(/^Start the missing nodes .* slotmesh recover a:1/),
+  });
+});
+
+test("with in-sync lists, a master that is down may start at once", () => {
+  const remedies = remediesOf(
+    safe({ all: { info: { in_sync_rules: "slotmesh", aof_enabled: 0 } }, "a:1": DOWN }),
+  );
+  expect(remedies).toContain("Start the node with its data.");
+  expect(remedies).not.toMatch(/Wait for|TAKEOVER/);
 });
 
 test("a safe cluster has no finding, and only a serious finding clears ok", () => {
@@ -648,10 +684,14 @@ test("a remedy names the choice that deletes no keys", () => {
 });
 
 test.each<[Values, string]>([
-  [{}, "acknowledged writes survive the loss of 1 node per shard"],
+  [{}, "A failover loses no acknowledged write. With cluster-write-acks 1, each is on at least 2 nodes."],
   [{}, "loses no acknowledged write"],
-  [{ "cluster-write-acks": 0 }, "can lose the latest acknowledged writes. cluster-write-acks 1"],
-  [{ "cluster-write-acks": undefined }, "can lose the latest acknowledged writes. min-replicas-to-write"],
+  [
+    { "cluster-write-acks": 0 },
+    "loses no acknowledged write. A master without in-sync replicas keeps writing",
+  ],
+  [{ "async-replication": "yes" }, "can lose the latest acknowledged writes. async-replication no"],
+  [{ "async-replication": undefined }, "can lose the latest acknowledged writes. min-replicas-to-write"],
   [{ "cluster-node-timeout": 15_000 }, "about 15 to 24 s (cluster-node-timeout 15000)"],
   [{ appendfsync: "everysec" }, "about the last second of writes. appendfsync always"],
   [{ appendfsync: "no" }, "that the kernel has not flushed"],
@@ -663,10 +703,11 @@ test.each<[Values, string]>([
   const strict = {
     appendonly: "yes",
     appendfsync: "always",
+    "async-replication": "no",
     "cluster-write-acks": 1,
     "cluster-node-timeout": 2000,
   };
-  expect(reportText(diagnose(safe({ all: { settings: strict }, "b:1": { settings } })))).toContain(text);
+  expect(reportText(diagnose(safe({ all: { settings: strict }, "a:1": { settings } })))).toContain(text);
 });
 
 test("the remedy for an evictable database starts with the nodes that lack the directive", () => {

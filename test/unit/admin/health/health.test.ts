@@ -21,6 +21,7 @@ test.each<[string, Values, string | undefined, "behind" | "in sync" | "lasting"]
   ["a link that is down", { master_link_status: "down" }, "disconnected", "behind"],
   ["a full sync", { master_link_status: "down", master_sync_in_progress: 1 }, "full-sync", "behind"],
   ["a load", { loading: 1 }, "loading", "behind"],
+  ["no place on the in-sync list", { in_sync_joining: 1 }, "unlisted", "behind"],
   ["an AOF error", { aof_last_write_status: "err" }, "persistence", "lasting"],
   ["a nodes.conf error", { cluster_config_last_write_status: "err" }, "persistence", "lasting"],
   ["a failed save", { [STOPPED_BY_SAVE]: 1 }, "persistence", "lasting"],
