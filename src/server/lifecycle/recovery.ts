@@ -27,15 +27,17 @@ export function recoverStep(parts: RecoveryParts, budgetUs?: number): boolean {
   const isMaster = cluster?.isMaster ?? config.value("replicaof") === undefined;
   if (!persistence.isLoading)
     persistence.beginLoading(isMaster, (history) => {
+      if (replication.ackState.isFromOtherShard(history.ackText)) return;
       replication.ackState.restore(history.ackText);
       replication.position.restoreFromRdb(history, isMaster);
     });
   if (!persistence.continueLoading(budgetUs)) return false;
   const { annotatedAckState: ackState } = persistence;
   const hasEpoch = replication.ackState.restore(ackState?.text);
+  const isUsable = !replication.ackState.isFromOtherShard(ackState?.text);
   if (config.flag("appendonly")) {
     const position = parts.aof.begin(ackState);
-    if (position !== undefined) replication.position.restoreFromAof(position, isMaster);
+    if (position !== undefined && isUsable) replication.position.restoreFromAof(position, isMaster);
     // Replayed commands do not count, except those that failed.
     const { replayErrors } = parts.stats.totals;
     parts.admin.resetStatistics();
@@ -43,7 +45,7 @@ export function recoverStep(parts: RecoveryParts, budgetUs?: number): boolean {
   }
   persistence.dumpRecord.onLoaded(persistence.hasLoadedAof);
   if (hasEpoch) replication.position.continueFrom({ replId: NO_ID, offset: ackState!.offset }, isMaster);
-  else if (cluster !== undefined && isMaster)
+  else if (cluster !== undefined && isMaster && isUsable)
     replication.position.continueFrom(persistence.annotatedPosition, true);
   replication.ackState.isRestored = true;
   if (!isMaster) return true;

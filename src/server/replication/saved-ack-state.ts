@@ -35,6 +35,13 @@ export class SavedAckState {
     return { text: this.#cached.text, offset: position.offset, exports: state.exports };
   }
 
+  /** Returns true if the files were written before this node moved to its shard. Their offset then means nothing. */
+  isFromOtherShard(text: string | undefined): boolean {
+    const view = this.parts.state.cluster?.state;
+    const saved = parseSavedEpoch(text ?? "");
+    return view !== undefined && saved !== undefined && saved.shardId !== view.shardIdOf(view.myself);
+  }
+
   /** Adopts the epoch of the loaded files. Returns false if they have none, or are from another shard. */
   restore(text: string | undefined): boolean {
     const { state } = this.parts;

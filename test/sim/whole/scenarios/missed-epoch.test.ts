@@ -12,45 +12,47 @@ import {
   untilPromoted,
   CONFIG_SAVED_MS,
   killAndRestart,
-  untilLogged,
 } from "../steps.ts";
 
-/** Gives the master a configEpoch that the replica does not learn. Returns a function that reconnects the two. */
+/**
+ * Gives the master a configEpoch that only the replica does not learn. The replica is still in the in-sync list when
+ * this function returns. Returns a function that reconnects the two.
+ */
 async function missEpoch(sim: Simulation, master: Server, replica: Server, voter: Server) {
   await voter.must("CLUSTER", "BUMPEPOCH");
   await sim.sleep(1000);
   const heal = cut(sim, [master], [replica]);
   expect(await master.must("CLUSTER", "BUMPEPOCH")).toStartWith("BUMPED");
+  const { configEpoch } = master.node!.cluster!.state.myself;
+  const isKnown = (): boolean => voter.node!.cluster!.state.nodes.get(master.id)!.configEpoch === configEpoch;
+  await sim.until("the voter knows the new configEpoch", isKnown, 1000, 1);
   return heal;
 }
 
-for (const acks of [0, 1])
+for (const isAsync of ["no", "yes"])
   scenario(
-    `a replica that has missed its master's last configEpoch is promoted, with cluster-write-acks ${acks}`,
+    `a replica that has missed its master's last configEpoch is promoted, with async-replication ${isAsync}`,
     async (sim) => {
-      const cluster = await startCluster(sim, { directives: { "cluster-write-acks": acks } });
-      const master = cluster.servers[0]!;
+      const cluster = await startCluster(sim, { directives: { "async-replication": isAsync } });
+      const [master, voter] = cluster.servers as [Server, Server];
       const replica = await addReplica(cluster, master);
       await cluster.retry(master, "SET", "b", 1);
-      await missEpoch(sim, master, replica, cluster.servers[1]!);
-      await sim.sleep(1000);
+      await missEpoch(sim, master, replica, voter);
       master.losePower();
       await untilPromoted(sim, replica);
       expect(await cluster.retry(replica, "GET", "b")).toBe("1");
     },
   );
 
-for (const [acks, variant] of [
-  [1, "to a replica that it does not list"],
-  [2, "to a listed replica"],
+for (const [isKnown, variant] of [
+  [false, "to a replica that it does not list"],
+  [true, "to a listed replica"],
 ] as const)
   scenario(`a replica that has missed a temporary failover ${variant} is not promoted`, async (sim) => {
-    const cluster = await startCluster(sim, {
-      directives: { "cluster-write-acks": acks, "cluster-replica-validity-factor": 0 },
-    });
+    const cluster = await startCluster(sim);
     const [master, ...voters] = cluster.servers as [Server, Server, Server];
     const isolated = await addReplica(cluster, master);
-    const siblings = acks === 1 ? [] : [await addReplica(cluster, master)];
+    const siblings = isKnown ? [await addReplica(cluster, master)] : [];
     const added = await cluster.joinServer();
     siblings.push(added);
     await sim.sleep(3000);
@@ -61,8 +63,7 @@ for (const [acks, variant] of [
     await cluster.retry(added, "CLUSTER", "REPLICATE", master.id);
     for (const next of [siblings[0]!, master]) {
       await sim.sleep(2500);
-      // A shard that is blocked by the isolated replica fails over by itself.
-      if (!next.isMaster) await next.must("CLUSTER", "FAILOVER");
+      await next.must("CLUSTER", "FAILOVER");
       await untilPromoted(sim, next);
     }
     await cluster.retry(master, "SET", "b", "new");
@@ -91,9 +92,9 @@ for (const [acks, variant] of [
   });
 
 scenario(
-  "a master that died before the in-sync list was announced does not block a failover",
+  "a dead former master does not block the failover of a replica that has missed an epoch",
   async (sim) => {
-    const cluster = await startCluster(sim, { directives: { "cluster-write-acks": 1 } });
+    const cluster = await startCluster(sim);
     const [first, voter] = cluster.servers as [Server, Server];
     const [a, b] = [await addReplica(cluster, first), await addReplica(cluster, first)];
     await sim.sleep(3000);
@@ -103,7 +104,6 @@ scenario(
     await sim.sleep(3000);
     await cluster.retry(master, "SET", "b", 1);
     await missEpoch(sim, master, replica, voter);
-    await sim.sleep(CONFIG_SAVED_MS);
     master.losePower();
     await untilPromoted(sim, replica);
     expect((await replica.info("keyspace"))["db0"]).toStartWith("keys=1,");
@@ -112,12 +112,11 @@ scenario(
 
 for (const [file, appendonly] of Object.entries({ "a snapshot": "no", "an AOF": "yes" }))
   scenario(`${file} of another shard does not overrule a replica that has missed an epoch`, async (sim) => {
-    const directives = { "cluster-write-acks": 1, appendonly, "repl-diskless-load": "swapdb" };
+    const directives = { appendonly, "repl-diskless-load": "swapdb" };
     const cluster = await startCluster(sim, { directives });
     const [quiet, busy, voter] = cluster.servers as [Server, Server, Server];
     const moved = await addReplica(cluster, busy);
     await cluster.retry(busy, "SET", "c", "x".repeat(100_000));
-    // Only a master records its position in the AOF.
     for (const next of [moved, busy]) {
       await sim.sleep(2000);
       await next.must("CLUSTER", "FAILOVER");
@@ -142,31 +141,20 @@ for (const [file, appendonly] of Object.entries({ "a snapshot": "no", "an AOF": 
     expect(await cluster.retry(quiet, "GET", "b")).toBe("acknowledged");
   });
 
-for (const remedy of ["start", "forget"])
-  scenario(
-    `the remedy to ${remedy} a missing replica lets its sibling win after a new epoch`,
-    async (sim) => {
-      const cluster = await startCluster(sim, { directives: { "cluster-write-acks": 1 } });
-      const [master, ...voters] = cluster.servers as [Server, Server, Server];
-      const replica = await addReplica(cluster, master);
-      const missing = await addReplica(cluster, master);
-      await sim.sleep(CONFIG_SAVED_MS);
-      missing.kill();
-      await sim.sleep(6000);
-      await cluster.retry(master, "SET", "b", 1);
-      const heal = await missEpoch(sim, master, replica, voters[0]);
-      await sim.sleep(CONFIG_SAVED_MS);
-      master.losePower();
-      await untilLogged(sim, replica, "acknowledged writes may be only on replicas that do not reply");
-      heal();
-      await start(sim, master);
-      if (remedy === "start") missing.start();
-      else
-        for (const server of [master, ...voters, replica]) await server.must("CLUSTER", "FORGET", missing.id);
-      await untilPromoted(sim, replica);
-      expect((await replica.info("keyspace"))["db0"]).toStartWith("keys=1,");
-    },
-  );
+scenario("a replica that has missed an epoch wins without its dead sibling", async (sim) => {
+  const cluster = await startCluster(sim);
+  const [master, voter] = cluster.servers as [Server, Server];
+  const replica = await addReplica(cluster, master);
+  const missing = await addReplica(cluster, master);
+  await sim.sleep(CONFIG_SAVED_MS);
+  missing.kill();
+  await sim.sleep(6000);
+  await cluster.retry(master, "SET", "b", 1);
+  await missEpoch(sim, master, replica, voter);
+  master.losePower();
+  await untilPromoted(sim, replica);
+  expect(await cluster.retry(replica, "GET", "b")).toBe("1");
+});
 
 scenario(
   "with two acknowledgements, one replica is still enough for a failover after an import",
