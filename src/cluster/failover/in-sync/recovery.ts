@@ -15,17 +15,17 @@ import {
   hasNoAddress,
   isBarredFromFailover,
   isForeign,
-  isMaster,
   isSuspectedOrFailed,
 } from "../../node.ts";
 import { type MasterStatus, type NodeStatus, SERVING } from "../../state/in-sync.ts";
 import type { StepContext } from "../../step-context.ts";
+import { isVoter } from "../majority.ts";
 import { startForced } from "../manual-failover.ts";
 import { campaignAsMaster } from "./campaign.ts";
 import { resumeAsMaster } from "./list-changes.ts";
-import { compareStamps, isElectable, lists, listsProcess, NO_STAMP, ownRecord } from "./records.ts";
+import { compareStamps, isElectable, lists, listsProcess, NO_STAMP, ownRecord, ownShard } from "./records.ts";
 import { declareFailure } from "./resignation.ts";
-import { isReachable, neighboursOf } from "./voter-sets.ts";
+import { canReachQuorum, isReachable, neighboursOf } from "./voter-sets.ts";
 
 const ASK_EVERY_MS = 100;
 /** Time to connect to a node that nodes.conf flags as failed, or does not contain. */
@@ -64,12 +64,28 @@ export function driveRecovery(step: StepContext): void {
   noteWait(step, status, verdict.kind === "wait" ? verdict.nodes : []);
   if (verdict.kind === "yield" && (isDue || status.successor !== verdict.to.node.id))
     yieldTo(step, status, verdict.to);
+  if (verdict.kind === "wait" && isDue && isCutOffFrom(step, status, verdict.nodes)) declareFailure(step);
   if (verdict.kind !== "resume") return;
+  const own = step.keyspace.dataPosition?.() ?? NO_POSITION;
   if (ownRecord(state) === undefined) state.status = SERVING;
   else if (campaignAsMaster(step)) resumeAsMaster(step, false);
   if (state.status === status) return;
+  warnOfDiscardedWrites(step, status, own);
   step.markTopologyChanged();
   step.do({ type: "listChanged" });
+}
+
+/** Returns true if only the other masters reach a listed node. A dead one has been flagged FAIL after two node timeouts. */
+function isCutOffFrom(
+  { state, nowMs }: StepContext,
+  status: Recovering,
+  nodes: readonly ClusterNode[],
+): boolean {
+  if (nowMs - status.sinceMs <= 2 * state.options.nodeTimeoutMs) return false;
+  const { record, voters } = ownShard(state) ?? {};
+  const isAlive = (node: ClusterNode): boolean =>
+    lists(record, node.id) && !isReachable(node) && !hasFailed(node);
+  return nodes.some(isAlive) && canReachQuorum(state, voters?.sets ?? []);
 }
 
 /** Two nodes compare their positions only under the same record, and a candidate needs the latest voter sets. */
@@ -160,7 +176,8 @@ function isWorthWaitingFor(step: StepContext, status: Recovering, node: ClusterN
   const record = ownRecord(state);
   if (hasLostData(step, node)) return false;
   if (lists(record, node.id)) return true;
-  if (isBarredFromFailover(node) || isMaster(node)) return false;
+  // A master without slots is a predecessor that has yet to learn of its replacement.
+  if (isBarredFromFailover(node) || isVoter(node)) return false;
   // This master's AOF has lost writes from the time when the replica may have been listed.
   if (record !== undefined && isAhead(record.floor, own) && keyspace.isDurable?.() === true) return true;
   const waitedMs = nowMs - status.sinceMs;
@@ -179,6 +196,15 @@ function noteWait(step: StepContext, status: Recovering, nodes: readonly Cluster
       "warning",
       `Serving no clients until node ${ids.join(" and node ")} replies, which may have acknowledged writes that this master lacks. If such a node is lost, run slotmesh recover.`,
     );
+}
+
+function warnOfDiscardedWrites(step: StepContext, status: Recovering, own: Position): void {
+  for (const node of peersToCompare(step).filter(isBarredFromFailover))
+    if (isAhead(status.replies.get(node.id) ?? own, own))
+      step.log(
+        "warning",
+        `Replica ${node.id} may have writes that this master lost in its restart, but cannot be promoted. It will resynchronize to this master's data.`,
+      );
 }
 
 function yieldTo(step: StepContext, status: Recovering, { node, epoch, offset, session }: Report): void {

@@ -1,4 +1,4 @@
-// With cluster-write-acks, an isolated replica misses an interim master, which acknowledges a write and stalls.
+// An isolated replica misses an interim master, which acknowledges a write and stalls.
 // The first master is elected again and dies. The isolated replica then returns without that write.
 import { expect } from "bun:test";
 import { LiveCluster } from "../../../../src/admin/live-cluster.ts";
@@ -23,8 +23,7 @@ const WITHOUT_AOF = { appendonly: "no" };
 
 /** Returns once the isolated replica has failed to be elected, and the interim master has resumed. */
 async function setUp(sim: Simulation, files: Directives, restartsVoters = false) {
-  const directives = { "cluster-write-acks": 1, "cluster-replica-validity-factor": 0, ...files };
-  const cluster = await startCluster(sim, { directives });
+  const cluster = await startCluster(sim, { directives: files });
   const [master, ...voters] = cluster.servers as [Server, Server, Server];
   const isolated = await addReplica(cluster, master);
   const interim = await cluster.joinServer();
@@ -34,7 +33,9 @@ async function setUp(sim: Simulation, files: Directives, restartsVoters = false)
   const heals = [cut(sim, [isolated], rest), cut(sim, rest, [isolated])];
   await master.must("CLIENT", "KILL", "TYPE", "replica");
   await cluster.retry(interim, "CLUSTER", "REPLICATE", master.id);
-  await untilPromoted(sim, interim); // the master has lost its only in-sync replica
+  await sim.until("the new replica is in sync", () => !interim.isMaster && interim.isAnnounced);
+  await interim.must("CLUSTER", "FAILOVER");
+  await untilPromoted(sim, interim);
   await sim.sleep(2500);
   await cluster.retry(interim, "SET", "b", "new");
   await whilePaused(interim, async () => {

@@ -168,29 +168,27 @@ scenario("a rebooted master does not mistake a part of a packet for its replica'
 });
 
 scenario(
-  "a restarted master warns and serves once its replica is silent for the node timeout",
+  "a restarted master that cannot hear its in-sync replica is replaced by that replica",
   async (sim) => {
-    const { master, replica } = await setUp(sim, { directives: UNSYNCED_AOF });
+    const { cluster, master, replica } = await setUp(sim, { directives: UNSYNCED_AOF });
     await push(master, 5);
     cut(sim, [replica], [master]);
     await killAndRestart(sim, master);
     await sim.sleep(4500);
     expect(await master.call("LLEN", KEY)).toStartWith("-CLUSTERDOWN");
-    await sim.sleep(1000);
-    expect(await master.call("LLEN", KEY)).toBe(5);
-    expect(sim.lines.join("\n")).toContain(
-      `Replica ${replica.name} has not replied since this master's restart`,
-    );
+    await untilPromoted(sim, replica);
+    expect(await cluster.retry(replica, "LLEN", KEY)).toBe(5);
   },
 );
 
-scenario("a restarted master does not wait for a replica that is not running", async (sim) => {
+scenario("a restarted master does not wait for a replica that had stopped before", async (sim) => {
   const { master, replica } = await setUp(sim, { directives: UNSYNCED_AOF });
   await push(master, 5);
   replica.kill();
+  await push(master, 1, 0);
   await killAndRestart(sim, master);
   await sim.sleep(2500);
-  expect(await master.call("LLEN", KEY)).toBe(5);
+  expect(await master.call("LLEN", KEY)).toBe(6);
 });
 
 scenario("a master warns if cluster-replica-no-failover costs the replica's writes", async (sim) => {
@@ -240,17 +238,6 @@ scenario("AOF timestamps do not hide the lost writes of a master that has just f
   master.losePower();
   await start(sim, master);
   await expectLength(62);
-});
-
-scenario("the logged remedy keeps the writes of a replica that cannot be elected", async (sim) => {
-  const { master, replica, expectLength } = await setUp(sim);
-  await push(master, 5);
-  await replica.must("CONFIG", "SET", "cluster-write-acks", 1);
-  await killAndRestart(sim, master);
-  await sim.sleep(10_000);
-  expect(sim.lines.join("\n")).toContain("send it CLUSTER FAILOVER TAKEOVER");
-  await replica.must("CLUSTER", "FAILOVER", "TAKEOVER");
-  await expectLength(5);
 });
 
 scenario("a restarted master asks a replica that its nodes.conf still flags as failed", async (sim) => {
