@@ -32,6 +32,7 @@ for (const replicaCount of [1, 2])
         await bed.must(name, "CONFIG SET cluster-replica-no-failover yes"); // m0 stays master after its restart
         bed.stallReplication(name);
       }
+      await bed.until(() => bed.inSyncList("m0").length === 1, 10_000);
       bed.server("m0").losePower();
       bed.restart("m0");
       await bed.sim.until(

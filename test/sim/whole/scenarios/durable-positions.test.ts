@@ -1,35 +1,44 @@
-// With cluster-write-acks, the nodes of a shard compare the positions in their files after a restart. A node with
-// older data never replaces one with newer data, and two nodes of three are enough to continue.
+// The nodes of a shard compare the positions in their files after a restart. A node with older data never replaces one
+// with newer data. If every node of the in-sync list has restarted, the shard waits for all of them.
 import { describe, expect } from "bun:test";
 import { variants } from "../../../support/repetitions.ts";
 import { rootOf } from "../../io/simulation.ts";
-import { SetWriter, withAcks } from "./support/set-writer.ts";
+import { SetWriter } from "./support/set-writer.ts";
 import { bedScenario, DURABLE, type Layout, NODE_TIMEOUT_MS, type Testbed } from "./support/testbed.ts";
 import { withoutChecksums } from "../../../support/persistence/aof-text.ts";
 
 /** The bound of docs/operators/acknowledged-writes.md. */
 const PROGRESS_MS = 4 * NODE_TIMEOUT_MS + 10_000;
+/** The longest pause that a silent replica may cause. */
+const SILENCE_PAUSE_MS = 1500;
 
-function layoutWith(files: Layout["directives"]): Layout {
-  const layout = withAcks(1, [2, 0, 0]);
-  return { ...layout, directives: { ...layout.directives, "repl-diskless-sync-delay": 0, ...files } };
-}
+const layoutWith = (files: Layout["directives"]): Layout => ({
+  replicas: [2, 0, 0],
+  directives: { "repl-diskless-sync-delay": 0, ...files },
+});
 
 const ALWAYS = layoutWith(DURABLE);
-
-const listOf = (bed: Testbed, name: string) =>
-  bed.state(name).replication.acked?.inSyncReplicas.map((id) => bed.nameOf(id));
 
 /** Leaves r0b paused and without the latest writes, and r0a as the only in-sync replica. */
 async function outdateReplica(bed: Testbed): Promise<SetWriter> {
   const writer = await SetWriter.start(bed, 0, 500);
   bed.pause("r0b");
-  await bed.until(() => listOf(bed, "r0a")?.length === 1, NODE_TIMEOUT_MS + 200);
-  await bed.must("m0", "CLIENT KILL TYPE replica");
+  await bed.until(() => !bed.inSyncList("r0a").includes("r0b"), NODE_TIMEOUT_MS);
   for (const socket of bed.sim.network.sockets)
     if (socket.process === bed.server("r0b").process) socket.reset();
   await writer.untilAcked(1000);
+  expect(bed.inSyncList("m0")).toEqual(["m0", "r0a"]);
   return writer;
+}
+
+/** Expects that the shard accepts no write, and that `observer` names the nodes that must return. */
+async function expectWait(bed: Testbed, writer: SetWriter, observer: string, missing: string[]) {
+  expect(await writer.isAckedWithin(PROGRESS_MS)).toBe(false);
+  expect(await bed.waitingFor(observer)).toEqual(missing);
+}
+
+function removeAof(bed: Testbed, name: string): void {
+  bed.sim.disk.rmSync(`${rootOf(bed.server(name).host)}/appendonlydir`, { recursive: true });
 }
 
 /** Removes the first shard's slots from the nodes.conf of a stopped replica. */
@@ -99,7 +108,7 @@ bedScenario(
 
 bedScenario(
   "a restarted master does not wait for a lost replica of another shard",
-  withAcks(1, [1, 2, 0]),
+  { replicas: [1, 2, 0] },
   async (bed) => {
     const writer = await SetWriter.start(bed, 0, 500);
     bed.kill("r1b");
@@ -122,7 +131,7 @@ describe("two nodes of three accept writes", () => {
       const writer = await SetWriter.start(bed, 0, 500);
       bed.pause("r0b");
       await bed.must("r0a", "CLIENT KILL TYPE master");
-      expect(await writer.untilAcked(1000)).toBe("m0");
+      expect(await writer.untilAcked(SILENCE_PAUSE_MS)).toBe("m0");
     },
   );
 
@@ -154,33 +163,54 @@ describe("two nodes of three accept writes", () => {
     expect(await writer.untilAcked(3000)).toBe("r0a");
   });
 
-  for (const lost of variants(["m0", "r0a", "r0b"], 0, 1))
-    bedScenario(
-      `after a power failure of the shard, from which ${lost} does not return`,
-      ALWAYS,
-      async (bed) => {
-        const writer = await outdateReplica(bed);
-        const shard = ["m0", "r0a", "r0b"];
-        for (const name of shard) bed.server(name).losePower();
-        bed.restart(...shard.filter((name) => name !== lost));
-        await writer.untilAcked(PROGRESS_MS);
-        bed.restart(lost);
-        await bed.cluster.untilHealthy();
-        await writer.untilAcked(PROGRESS_MS);
-      },
-    );
+  bedScenario(
+    "after a power failure from which the outdated replica does not return",
+    ALWAYS,
+    async (bed) => {
+      const writer = await outdateReplica(bed);
+      for (const name of ["m0", "r0a", "r0b"]) bed.server(name).losePower();
+      bed.restart("m0", "r0a");
+      await writer.untilAcked(PROGRESS_MS);
+      bed.restart("r0b");
+      await bed.cluster.untilHealthy();
+      await writer.untilAcked(PROGRESS_MS);
+    },
+  );
+});
 
-  bedScenario("although a new replica had not saved its master's slots", ALWAYS, async (bed) => {
-    const writer = await SetWriter.start(bed, 0, 1500);
-    bed.pause("r0b");
-    await writer.untilAcked(1000);
-    for (const name of ["m0", "r0a", "r0b"]) bed.server(name).losePower();
-    forgetSlotsOfMaster(bed, "r0b");
-    bed.restart("r0a", "r0b");
-    expect(await writer.untilAcked(PROGRESS_MS)).toBe("r0a");
-  });
+describe("a shard that has lost power waits for its whole in-sync list", () => {
+  for (const [late, early] of [
+    ["m0", "r0a"],
+    ["r0a", "m0"],
+  ] as const)
+    bedScenario(`if ${late} returns last`, ALWAYS, async (bed) => {
+      const writer = await outdateReplica(bed);
+      for (const name of ["m0", "r0a", "r0b"]) bed.server(name).losePower();
+      bed.restart(early, "r0b");
+      await expectWait(bed, writer, early, [late]);
+      bed.restart(late);
+      await bed.cluster.untilHealthy();
+      await writer.untilAcked(PROGRESS_MS);
+    });
 
-  bedScenario("after an AOF rewrite and a restart of both replicas", ALWAYS, async (bed) => {
+  bedScenario(
+    "and continues although a new replica had not saved its master's slots",
+    ALWAYS,
+    async (bed) => {
+      const writer = await SetWriter.start(bed, 0, 1500);
+      bed.pause("r0b");
+      await writer.untilAcked(SILENCE_PAUSE_MS);
+      for (const name of ["m0", "r0a", "r0b"]) bed.server(name).losePower();
+      forgetSlotsOfMaster(bed, "r0b");
+      bed.restart("r0a", "r0b");
+      await expectWait(bed, writer, "r0a", ["m0"]);
+      removeAof(bed, "m0");
+      bed.restart("m0");
+      expect(await writer.untilAcked(PROGRESS_MS)).toBe("r0a");
+    },
+  );
+
+  bedScenario("and finds the positions in the replicas' rewritten AOFs", ALWAYS, async (bed) => {
     const writer = await SetWriter.start(bed, 0, 500);
     bed.server("m0").losePower();
     for (const name of ["r0a", "r0b"]) await bed.must(name, "BGREWRITEAOF");
@@ -190,28 +220,33 @@ describe("two nodes of three accept writes", () => {
     );
     for (const name of ["r0a", "r0b"]) bed.server(name).losePower();
     bed.restart("r0a", "r0b");
-    await writer.untilAcked(PROGRESS_MS);
+    expect(await writer.isAckedWithin(PROGRESS_MS)).toBe(false);
+    removeAof(bed, "m0");
+    bed.restart("m0");
+    expect(await writer.untilAcked(PROGRESS_MS)).not.toBe("m0");
   });
 });
 
-bedScenario("a revoked list does not elect the replica that it names", ALWAYS, async (bed) => {
-  const writer = await outdateReplica(bed);
-  bed.kill("r0a");
-  bed.resume("r0b");
-  await bed.until(() => bed.state("r0b").election.phase === "voting", PROGRESS_MS);
-  await bed.until(() => ["m1", "m2"].every((name) => bed.logged(name, "auth granted").length > 0), 1000);
-  // The voters never learn who has won, and then forget everything that they have not saved.
-  for (const from of ["m0", "r0b"]) for (const to of ["m1", "m2"]) bed.cut(from, to);
-  expect(await writer.untilAcked(1000)).toBe("r0b");
-  for (const name of ["m0", "r0b", "m1", "m2"]) bed.server(name).losePower();
-  bed.heal();
-  bed.restart("m1", "m2", "r0a");
-  await bed.sim.sleep(PROGRESS_MS);
-  expect(bed.logged("m1", "was revoked").length).toBeGreaterThan(0);
-  expect(bed.isMaster("r0a")).toBe(false);
-  bed.restart("r0b");
-  await writer.untilAcked(PROGRESS_MS);
-});
+bedScenario(
+  "voters that have lost power do not elect a replica that they have unlisted",
+  ALWAYS,
+  async (bed) => {
+    const writer = await outdateReplica(bed);
+    bed.partition("r0a");
+    bed.resume("r0b");
+    await bed.until(() => bed.inSyncList("m0").join() === "m0,r0b", PROGRESS_MS);
+    await writer.untilAcked(1000);
+    for (const name of ["m0", "r0b", "m1", "m2"]) bed.server(name).losePower();
+    expect(bed.inSyncList("r0a")).toContain("r0a");
+    bed.heal();
+    bed.restart("m1", "m2");
+    await bed.sim.sleep(PROGRESS_MS);
+    expect(bed.isMaster("r0a")).toBe(false);
+    expect(await bed.waitingFor("r0a")).toContain("m0");
+    bed.restart("m0", "r0b");
+    await writer.untilAcked(PROGRESS_MS);
+  },
+);
 
 bedScenario(
   "a replica remembers an unfinished export across an AOF rewrite and a restart",
@@ -242,9 +277,8 @@ describe("a restarted replica does not vouch for its files", () => {
       const writer = await outdateReplica(bed);
       await cause(bed);
       await writer.untilAcked(1000);
-      const { host } = bed.server("r0a");
       for (const each of ["m0", "r0a"]) bed.server(each).losePower();
-      if (name.endsWith("gone")) bed.sim.disk.rmSync(`${rootOf(host)}/appendonlydir`, { recursive: true });
+      if (name.endsWith("gone")) removeAof(bed, "r0a");
       bed.restart("r0a");
       bed.resume("r0b");
       await bed.sim.sleep(PROGRESS_MS);
@@ -297,7 +331,7 @@ bedScenario(
           ),
         );
     bed.restart("m0", "r0a", "r0b");
-    expect(await writer.untilAcked(PROGRESS_MS)).toBe("m0");
+    expect(await writer.untilAcked(PROGRESS_MS)).not.toBe("r0b");
   },
 );
 
@@ -308,11 +342,12 @@ bedScenario("a master keeps its position through an AOF rewrite during its recov
   await bed.sim.sleep(50);
   await bed.server("m0").connect().must("BGREWRITEAOF");
   await bed.until(() => bed.logged("m0", "rewrite finished").length > 0, 1000);
-  expect(bed.state("m0").recovery).toBeDefined();
+  expect(bed.state("m0").status.kind).toBe("recovering");
   bed.server("m0").losePower();
-  bed.restart("m0");
+  removeAof(bed, "r0a");
+  bed.restart("m0", "r0a");
   bed.resume("r0b");
-  await writer.untilAcked(PROGRESS_MS);
+  expect(await writer.untilAcked(PROGRESS_MS)).toBe("m0");
 });
 
 for (const restarted of variants([["m0"], ["m0", "r0a"]], 1))
@@ -340,28 +375,31 @@ bedScenario("replicas that reconnect during CLIENT PAUSE cause no failover", ALW
 });
 
 bedScenario(
-  "a candidate that gives up lifts its revocation",
-  // The candidate gives up before its sibling could fail over in order to exclude it.
-  layoutWith({ "cluster-write-acks": 2, "cluster-manual-failover-timeout": NODE_TIMEOUT_MS }),
+  "a master continues after a candidate has collected promises and given up",
+  ALWAYS,
   async (bed) => {
-    await SetWriter.start(bed, 0, 300);
-    const revokedAt = (): number => bed.state("m1").nodes.get(bed.server("m0").id)!.listsRevokedAtEpoch;
+    const writer = await SetWriter.start(bed, 0, 300);
     bed.cut("r0a", "m2");
     await bed.must("r0a", "CLUSTER FAILOVER");
     await bed.until(() => bed.state("r0a").election.phase === "voting", 1000);
     bed.cut("r0a", "m0");
-    await bed.until(() => revokedAt() > 0, 1000);
-    await bed.until(() => revokedAt() === 0, 6000);
-    expect(bed.isMaster("r0a")).toBe(false);
+    await writer.untilAcked(PROGRESS_MS);
+    bed.heal();
+    await bed.cluster.untilHealthy();
+    await writer.untilAcked(1000);
   },
 );
 
-bedScenario("an outdated candidate does not keep a node with later data fenced", ALWAYS, async (bed) => {
-  await outdateReplica(bed);
-  for (const voter of ["m1", "m2"]) bed.cut("r0a", voter);
-  bed.kill("m0");
-  bed.resume("r0b");
-  const isFenced = (): boolean => bed.state("r0a").fence?.candidates.has(bed.server("r0b").id) === true;
-  await bed.until(isFenced, PROGRESS_MS);
-  await bed.until(() => !isFenced(), 100);
-});
+bedScenario(
+  "an outdated replica does not win while the in-sync one cannot reach the voters",
+  ALWAYS,
+  async (bed) => {
+    const writer = await outdateReplica(bed);
+    for (const voter of ["m1", "m2"]) bed.cut("r0a", voter);
+    bed.kill("m0");
+    bed.resume("r0b");
+    expect(await writer.isAckedWithin(PROGRESS_MS)).toBe(false);
+    bed.heal();
+    expect(await writer.untilAcked(PROGRESS_MS)).toBe("r0a");
+  },
+);

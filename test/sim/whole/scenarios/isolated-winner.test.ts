@@ -1,20 +1,14 @@
-// Scenarios for `cluster-write-acks` with a replica that wins an election and is partitioned before any node
-// learns of the result. The old master must not acknowledge writes through its other replicas while the winner's
-// claim could still take the slots, because those writes would be lost.
-//
-// The protocol prevents this by fencing. Before an election, the candidate asks its siblings (the other
-// replicas of its master) for their offsets. A sibling that has replied is fenced: it stops acknowledging the
-// old master's writes until it knows the outcome of the election, or a later election has overruled it.
+// A replica wins an election, and is partitioned or crashes before any node learns of the result. The rest of the
+// shard must continue, and the winner's claim must undo no acknowledged write when it returns.
 import { describe, expect } from "bun:test";
-import { competingCandidatesOf } from "../../../../src/cluster/failover/write-acks/fencing.ts";
 import { variants } from "../../../support/repetitions.ts";
-import { SetWriter, withAcks } from "./support/set-writer.ts";
+import { SetWriter } from "./support/set-writer.ts";
 import { longBedScenario, bedScenario, type Testbed } from "./support/testbed.ts";
 
 /** Longer than any election, and than the write pause of a manual failover. */
 const LONG_MS = 20_000;
-const TWO_REPLICAS = withAcks(1, [2, 0, 0]);
-const REPLICAS = ["r0a", "r0b", "r0c"];
+const TWO_REPLICAS = { replicas: [2, 0, 0] };
+const THREE_REPLICAS = { replicas: [3, 0, 0] };
 
 interface Election {
   readonly writer: SetWriter;
@@ -48,9 +42,13 @@ async function nextWinner(bed: Testbed, timeoutMs: number): Promise<string> {
   return bed.running.find(hasVotes)!;
 }
 
-async function expectMaster(bed: Testbed, writer: SetWriter, name: string): Promise<void> {
+/** Waits until the running nodes agree on a master that has all acknowledged writes. Returns its name. */
+async function untilSettled(bed: Testbed, writer: SetWriter): Promise<string> {
   await bed.untilAgreed(LONG_MS);
-  expect([await writer.untilAcked(LONG_MS), bed.ownerOf(0)]).toEqual([name, name]);
+  await bed.sim.sleep(2000);
+  const name = await writer.untilAcked(1000);
+  expect(bed.ownerOf(0)).toBe(name);
+  return name;
 }
 
 describe.each(["failed", "manual"] as const)("the isolated winner of a failover (%s)", (how) => {
@@ -68,103 +66,83 @@ describe.each(["failed", "manual"] as const)("the isolated winner of a failover 
         bed.restart(siblings[0]);
         await writer.untilAcked(LONG_MS);
         bed.heal();
-        await expectMaster(bed, writer, siblings[0]);
+        expect(await untilSettled(bed, writer)).not.toBe(candidate);
+        await bed.cluster.untilHealthy();
       },
     );
 
   (how === "failed" ? bedScenario : longBedScenario)(
-    "is not replaced by a sibling that the old master sees as its only replica",
-    withAcks(1, [3, 0, 0]),
+    "does not replace a sibling that has succeeded the old master meanwhile",
+    THREE_REPLICAS,
     async (bed) => {
       const { writer, candidate, siblings } = await untilVoted(bed, how);
       const [sibling, isolated] = siblings;
       bed.partition(candidate, isolated!);
       bed.resume("m0");
-      await bed.sim.sleep(LONG_MS);
+      await writer.untilAcked(LONG_MS);
+      await bed.until(() => bed.inSyncList(sibling).join() === `m0,${sibling}`, LONG_MS);
       bed.kill("m0");
-      await bed.sim.sleep(LONG_MS);
-      expect(bed.isMaster(sibling)).toBe(false);
-      // The sibling must also not start an election after it switches to the winner, which is still marked
-      // as failed.
-      const lineCount = bed.sim.lines.length;
+      expect(await writer.untilAcked(LONG_MS)).toBe(sibling);
       bed.heal();
       bed.restart("m0");
-      await bed.until(() => bed.masterOf(sibling) === candidate, LONG_MS);
-      expect(bed.logged(sibling, "Starting a failover election", lineCount)).toEqual([]);
-      await bed.untilAgreed(LONG_MS);
-      await writer.untilAcked(LONG_MS);
+      expect(await untilSettled(bed, writer)).toBe(sibling);
+      await bed.cluster.untilHealthy();
     },
   );
 });
 
-describe("a candidate that crashes before it wins", () => {
-  /** Returns before the candidate is flagged FAIL. */
-  async function crashCandidate(bed: Testbed): Promise<SetWriter> {
-    const { writer } = await untilVoted(bed, "manual");
-    bed.kill("r0a");
-    expect(competingCandidatesOf(bed.state("r0b"))).toEqual([bed.server("r0a").id]);
-    return writer;
-  }
-
-  bedScenario("reports the lost election after its restart, and writes resume", TWO_REPLICAS, async (bed) => {
-    const writer = await crashCandidate(bed);
-    bed.restart("r0a");
-    await expectMaster(bed, writer, "m0");
-  });
-
-  bedScenario("is overruled by its sibling if it stays down", TWO_REPLICAS, async (bed) => {
-    const writer = await crashCandidate(bed);
-    expect(await writer.untilAcked(LONG_MS)).toBe("r0b");
-    expect(["m0", "r0b"].map((name) => bed.state(name).fence)).toEqual([undefined, undefined]);
-  });
-
-  bedScenario("no longer fences its sibling once cluster-write-acks is 0", TWO_REPLICAS, async (bed) => {
-    await crashCandidate(bed);
-    await bed.must("r0b", "CONFIG SET cluster-write-acks 0");
-    await bed.until(() => bed.state("r0b").replication.isFenced === undefined, 1000);
-  });
-
-  bedScenario("no longer fences its sibling after CLUSTER FORGET", TWO_REPLICAS, async (bed) => {
-    const writer = await crashCandidate(bed);
-    for (const name of bed.running) await bed.must(name, "CLUSTER FORGET $r0a");
-    await expectMaster(bed, writer, "m0");
-  });
+describe("writes resume if a candidate crashes before it wins, and", () => {
+  const sequels: Record<string, (bed: Testbed) => unknown> = {
+    restarts: (bed) => bed.restart("r0a"),
+    "stays down": () => {},
+    "is forgotten": async (bed) => {
+      for (const name of bed.running) await bed.must(name, "CLUSTER FORGET $r0a");
+    },
+    "restarts together with its sibling": (bed) => {
+      bed.kill("r0b");
+      bed.restart("r0a", "r0b");
+    },
+  };
+  for (const [name, sequel] of Object.entries(sequels))
+    bedScenario(name, TWO_REPLICAS, async (bed) => {
+      const { writer } = await untilVoted(bed, "manual");
+      bed.kill("r0a");
+      await sequel(bed);
+      expect(await writer.untilAcked(LONG_MS)).toBe("m0");
+      await bed.untilSynced("r0b", LONG_MS);
+      await bed.must("r0b", "CLUSTER FAILOVER");
+      await bed.until(() => bed.isMaster("r0b"), 5000);
+      expect(await writer.untilAcked(LONG_MS)).toBe("r0b");
+    });
 });
 
-describe("a candidate that has failed", () => {
-  bedScenario("lets its sibling take over after it restarts", TWO_REPLICAS, async (bed) => {
+describe("a candidate does not prevent its sibling from winning", () => {
+  bedScenario("if it crashes together with the master", TWO_REPLICAS, async (bed) => {
     const { writer } = await untilVoted(bed, "manual");
-    bed.kill("r0a");
-    bed.kill("m0");
-    await bed.sim.sleep(LONG_MS);
-    expect(bed.state("r0b").election.phase).toBe("delayed");
+    bed.kill("r0a", "m0");
+    expect(await writer.untilAcked(LONG_MS)).toBe("r0b");
     bed.restart("r0a", "m0");
+    expect(await untilSettled(bed, writer)).toBe("r0b");
+  });
+
+  bedScenario("if it starts an election with less data", TWO_REPLICAS, async (bed) => {
+    const writer = await SetWriter.start(bed);
+    bed.cut("m0", "r0a");
+    await bed.must("r0a", "CLIENT KILL TYPE master");
+    await bed.until(() => !bed.inSyncList("r0b").includes("r0a"), 3000);
+    await bed.sim.sleep(500);
+    bed.kill("m0");
+    await bed.must("r0a", "CLUSTER FAILOVER FORCE"); // so that r0a starts its election first
     await bed.until(() => bed.isMaster("r0b"), 4000);
     await writer.verify("r0b");
   });
-
-  bedScenario(
-    "does not prevent its sibling from winning when it starts an election with less data",
-    TWO_REPLICAS,
-    async (bed) => {
-      const writer = await SetWriter.start(bed);
-      bed.cut("m0", "r0a");
-      await bed.must("r0a", "CLIENT KILL TYPE master");
-      await bed.until(() => bed.state("r0b").replication.acked?.inSyncReplicas.length === 1, 3000);
-      await bed.sim.sleep(500);
-      bed.kill("m0");
-      await bed.must("r0a", "CLUSTER FAILOVER FORCE"); // so that r0a starts its election first
-      await bed.until(() => bed.isMaster("r0b"), 4000);
-      await writer.verify("r0b");
-    },
-  );
 });
 
 bedScenario(
-  "a replica that is not yet in sync needs the reply of its sibling or its master for a manual failover",
+  "a replica that syncs only during its manual failover wins although it then reaches no node of its shard",
   TWO_REPLICAS,
   async (bed) => {
-    await SetWriter.start(bed);
+    const writer = await SetWriter.start(bed);
     await bed.must("r0a", "SAVE"); // a replica without any data refuses the failover
     bed.kill("r0a");
     await bed.sim.sleep(1000);
@@ -179,16 +157,15 @@ bedScenario(
     await replica.must("CONFIG", "SET", "masteruser", "", "masterauth", "");
     await bed.until(() => bed.state("r0a").manual.phase === "ready", 4000);
     bed.cut("r0a", "m0");
-    await bed.sim.sleep(1000);
-    expect(bed.isMaster("r0a")).toBe(false);
+    expect(await writer.untilAcked(LONG_MS)).toBe("r0a");
     bed.heal();
-    await bed.until(() => bed.isMaster("r0a"), 1000);
+    expect(await untilSettled(bed, writer)).toBe("r0a");
   },
 );
 
 bedScenario(
   "no write is lost when the later of two isolated winners returns",
-  withAcks(2, [3, 0, 0]),
+  THREE_REPLICAS,
   async (bed) => {
     const writer = await SetWriter.start(bed);
     bed.kill("m0");
@@ -205,13 +182,12 @@ bedScenario(
     bed.restart("m0");
     await writer.untilAcked(LONG_MS);
     bed.restart(later);
-    await bed.untilAgreed(LONG_MS);
-    await writer.untilAcked(LONG_MS);
+    await untilSettled(bed, writer);
   },
 );
 
 bedScenario(
-  "a sibling does not win a later election while the isolated first winner may acknowledge writes",
+  "a sibling replaces a winner that is isolated together with the old master",
   TWO_REPLICAS,
   async (bed) => {
     const { writer, candidate, siblings } = await untilVoted(bed, "failed");
@@ -219,63 +195,35 @@ bedScenario(
     bed.resume("m0");
     await bed.sim.sleep(1000);
     expect(bed.masterOf("m0")).toBe(candidate);
-    // A newer epoch makes the sibling restart its election, so that it is still a candidate when the masters
-    // may vote again.
-    await bed.must("m1", "CLUSTER BUMPEPOCH");
-    await bed.sim.sleep(LONG_MS);
-    expect(bed.isMaster(siblings[0])).toBe(false);
+    await bed.must("m1", "CLUSTER BUMPEPOCH"); // makes the sibling restart its election
+    expect(await writer.untilAcked(LONG_MS)).toBe(siblings[0]);
     bed.heal();
-    await expectMaster(bed, writer, candidate);
+    expect(await untilSettled(bed, writer)).toBe(siblings[0]);
+    await bed.cluster.untilHealthy();
   },
 );
 
 bedScenario(
-  "a candidate that cannot save its promotion acknowledges its master's writes again",
-  withAcks(1, [1, 0, 0]),
+  "a master continues if its candidate cannot save the promotion",
+  { replicas: [1, 0, 0] },
   async (bed) => {
     const { writer } = await untilVoted(bed, "manual");
     bed.fillDisk("r0a");
-    await bed.sim.sleep(LONG_MS);
+    expect(await writer.untilAcked(LONG_MS)).toBe("m0");
     bed.freeDisk("r0a");
-    await expectMaster(bed, writer, "m0");
+    expect(await untilSettled(bed, writer)).toBe("m0");
+    await bed.cluster.untilHealthy();
   },
 );
 
 bedScenario(
-  "a sibling that cannot save its fence does not reply to the candidate",
+  "a forced failover loses no write although a sibling cannot save the new record",
   TWO_REPLICAS,
   async (bed) => {
     const writer = await SetWriter.start(bed);
     bed.fillDisk("r0b");
     await bed.must("r0a", "CLUSTER FAILOVER FORCE");
     await bed.sim.sleep(6000);
-    await expectMaster(bed, writer, "m0");
-  },
-);
-
-bedScenario(
-  "the candidate chosen by a restarted master fences the remaining in-sync replicas",
-  withAcks(2, [3, 0, 0]),
-  async (bed) => {
-    await SetWriter.start(bed);
-    bed.kill("m0");
-    await bed.sim.sleep(200);
-    bed.restart("m0");
-    await bed.until(() => REPLICAS.some((name) => bed.state(name).election.phase === "voting"), 3000);
-    expect(REPLICAS.filter((name) => bed.state(name).fence === undefined)).toEqual([]);
-  },
-);
-
-bedScenario(
-  "a fence survives an automatic change of master but not CLUSTER REPLICATE",
-  TWO_REPLICAS,
-  async (bed) => {
-    await untilVoted(bed, "manual");
-    bed.kill("r0a");
-    await bed.forceClaim("m1", 0, 5460); // all slots of m0
-    await bed.until(() => bed.masterOf("r0b") === "m1", 5000);
-    expect(competingCandidatesOf(bed.state("r0b"))).toEqual([bed.server("r0a").id]);
-    await bed.must("r0b", "CLUSTER REPLICATE $m2");
-    expect(competingCandidatesOf(bed.state("r0b"))).toEqual([]);
+    expect(await untilSettled(bed, writer)).toBe("r0a");
   },
 );

@@ -6,7 +6,7 @@ import { tagsFor } from "../../../support/load/slots.ts";
 import { rootOf, type Simulation } from "../../io/simulation.ts";
 import { type Cluster, ownsSlot } from "../cluster.ts";
 import { PORT } from "../connection.ts";
-import type { Server } from "../server.ts";
+import type { Directives, Server } from "../server.ts";
 import {
   addReplica,
   addServer,
@@ -35,15 +35,18 @@ interface Masters {
   readonly other: Server;
 }
 
-async function startMasters(sim: Simulation): Promise<Masters> {
-  const cluster = await startCluster(sim, { directives: { "cluster-node-timeout": 60_000 } });
+async function startMasters(sim: Simulation, directives: Directives = {}): Promise<Masters> {
+  const cluster = await startCluster(sim, { directives: { "cluster-node-timeout": 60_000, ...directives } });
   const [master, other] = cluster.servers as [Server, Server];
   for (const key of ALL_KEYS) await master.must("SET", key, "value");
   return { cluster, master, other };
 }
 
-async function startShards(sim: Simulation): Promise<Masters & { readonly replica: Server }> {
-  const masters = await startMasters(sim);
+async function startShards(
+  sim: Simulation,
+  directives?: Directives,
+): Promise<Masters & { readonly replica: Server }> {
+  const masters = await startMasters(sim, directives);
   return { ...masters, replica: await addReplica(masters.cluster, masters.master) };
 }
 
@@ -88,20 +91,23 @@ describe.each([
   ["atomically", migrateSlot],
   ["key by key", moveKeyByKey],
 ])("after a slot moved %s", (_, move) => {
-  scenario("a lagging replica deletes the slot's keys when it is promoted", async (sim) => {
-    const { cluster, master, replica, other } = await startShards(sim);
-    cut(sim, [master], [replica]);
-    await move(sim, master, other, SLOT);
-    await untilKnown(sim, cluster.servers, other);
-    expect(await other.call("DEL", FIRST)).toBe(1);
-    await replaceMaster(sim, master, replica);
-    await untilKeys(sim, replica, [STAYING]);
+  scenario(
+    "with async-replication, a lagging replica deletes the slot's keys when it is promoted",
+    async (sim) => {
+      const { cluster, master, replica, other } = await startShards(sim, { "async-replication": "yes" });
+      cut(sim, [master], [replica]);
+      await move(sim, master, other, SLOT);
+      await untilKnown(sim, cluster.servers, other);
+      expect(await other.call("DEL", FIRST)).toBe(1);
+      await replaceMaster(sim, master, replica);
+      await untilKeys(sim, replica, [STAYING]);
 
-    await untilKnown(sim, [other], replica, SLOT + 1);
-    await migrateKeys(other, replica, [SECOND]);
-    await replica.must("CLUSTER", "SETSLOT", SLOT, "NODE", replica.id);
-    expect(await keysOf(replica)).toEqual([SECOND, STAYING].toSorted());
-  });
+      await untilKnown(sim, [other], replica, SLOT + 1);
+      await migrateKeys(other, replica, [SECOND]);
+      await replica.must("CLUSTER", "SETSLOT", SLOT, "NODE", replica.id);
+      expect(await keysOf(replica)).toEqual([SECOND, STAYING].toSorted());
+    },
+  );
 
   scenario(
     "a promoted replica deletes the slot's keys after loading them from an older RDB file",
@@ -165,16 +171,12 @@ scenario(
 
 scenario("a restarted master rejoins its shard although another master took its last slot", async (sim) => {
   const { cluster, master, replica, other } = await startShards(sim);
-  for (const server of [master, replica]) await server.must("CONFIG", "SET", "cluster-write-acks", 1);
-  master.directives = { ...master.directives, "cluster-write-acks": 1 };
   await cluster.retry(master, "SET", STAYING, "value");
   await sim.sleep(CONFIG_SAVED_MS);
   await replaceMaster(sim, master, replica);
   const running = cluster.servers.filter((server) => server !== master);
   await untilKnown(sim, running, replica);
-  await replica.must("CONFIG", "SET", "cluster-write-acks", 0);
   await migrateSlot(sim, replica, other, SLOT);
-  await replica.must("CONFIG", "SET", "cluster-write-acks", 1);
   await untilKnown(sim, running, other);
   // The restarted master receives packets from its promoted replica first.
   const heal = cut(

@@ -107,6 +107,6 @@ bedScenario(
 );
 longBedScenario(
   "a third of twelve shards fail over together with a short pause",
-  layout(12, 2, 1),
+  layout(12, 2, 0),
   failingOver(4),
 );

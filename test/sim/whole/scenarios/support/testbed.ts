@@ -2,6 +2,7 @@
 //
 // The masters are m0, m1, …. The replicas of m0 are r0a, r0b, …. Masters without slots are s0, s1, ….
 // Commands go over RESP. Conditions read the nodes' state directly, so they work on unreachable nodes too.
+import { ownRecord } from "../../../../../src/cluster/failover/in-sync/records.ts";
 import { isMaster } from "../../../../../src/cluster/node.ts";
 import type { ClusterState } from "../../../../../src/cluster/state.ts";
 import { tagsFor } from "../../../../support/load/slots.ts";
@@ -11,7 +12,7 @@ import { findDisagreement } from "../../../agreement.ts";
 import type { Simulation } from "../../../io/simulation.ts";
 import { Cluster } from "../../cluster.ts";
 import { PORT } from "../../connection.ts";
-import type { Directives, Server } from "../../server.ts";
+import { type Directives, fieldsOf, type Server } from "../../server.ts";
 import { scenario } from "../../steps.ts";
 
 export const NODE_TIMEOUT_MS = 2000;
@@ -128,6 +129,18 @@ export class Testbed {
   ownerOf(slot: number): string | undefined {
     const owners = new Set(this.running.map((name) => this.nameOf(this.state(name).slots.owner(slot)?.id)));
     return owners.size === 1 ? [...owners][0] : undefined;
+  }
+
+  /** Returns the in-sync list of the node's shard, as that node knows it. The names are sorted. */
+  inSyncList(name: string): string[] {
+    return (ownRecord(this.state(name))?.list ?? []).flatMap(({ id }) => this.nameOf(id) ?? []).toSorted();
+  }
+
+  /** Returns the nodes that the shard waits for, according to the node's INFO. The names are sorted. */
+  async waitingFor(name: string): Promise<string[]> {
+    const info = fieldsOf(await this.cluster.retry(this.server(name), "INFO", "replication"));
+    const ids = info["in_sync_waiting_for"]?.split(" ") ?? [];
+    return ids.map((id) => this.nameOf(id) ?? id).toSorted();
   }
 
   keyCount(name: string, slot: number, database = 0): number {
