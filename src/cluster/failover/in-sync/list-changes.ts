@@ -265,16 +265,25 @@ function logListChange(step: StepContext, before: ShardRecord, after: ShardRecor
     step.log("notice", `Replica ${id} is in the in-sync list.`);
 }
 
-/** Ends the wait for the removed nodes once a quorum has the record. */
+/**
+ * Returns true if no node can be elected without the record. That takes a quorum, or the consent of every node that could
+ * run. The latter lets a replica leave although the stored voters have just been replaced and stopped.
+ */
+function isDecided(state: ClusterState): boolean {
+  const isAcked = (id: NodeId): boolean => state.term!.acks.has(id);
+  return hasQuorum(ownShard(state)!.voters!.sets, isAcked) || awaitedNodes(state)?.every(isAcked) === true;
+}
+
+/** Ends the wait for the removed nodes once the record is decided. */
 function countAcks(step: StepContext): void {
   const { state, nowMs } = step;
-  const { acks, pendingSinceMs, sentAtMs } = state.term!;
+  const { pendingSinceMs, sentAtMs } = state.term!;
   if (pendingSinceMs === undefined) {
     // A master that may not remove a silent replica checks that it still has a quorum, or it would serve stale reads.
     const isDue = nowMs - sentAtMs > state.options.nodeTimeoutMs / 4 && sentAtMs !== -Infinity;
     if (isDue && !awaitedNodes(state)!.every((id) => isResponsive(step, id)) && nextList(step) === undefined)
       update(step, { acks: new Map([[state.myself.id, true]]), pendingSinceMs: nowMs, sentAtMs: -Infinity });
-  } else if (hasQuorum(ownShard(state)!.voters!.sets, (id) => acks.has(id))) {
+  } else if (isDecided(state)) {
     update(step, { isConfirmed: true, removing: [], pendingSinceMs: undefined });
     step.do({ type: "listChanged" });
   }

@@ -47,7 +47,7 @@ scenario("WAIT confirms a write after two moves", async (sim) => {
 });
 
 scenario("WAIT does not confirm a write that a failover has lost, even after a failback", async (sim) => {
-  const { cluster, proxy, owner } = await startBoth(sim, {}, 1);
+  const { cluster, proxy, owner } = await startBoth(sim, {}, 1, { "async-replication": "yes" });
   const replica = cluster.shardOf(owner).find(({ isMaster }) => !isMaster)!;
   const client = await proxy.connect(2);
   await run(client, "SET k 1, WAIT 1 0");
@@ -81,8 +81,7 @@ scenario("a write that follows the pause of a manual failover waits for the new 
   ];
   await untilPromoted(sim, replica);
   const write = client.call("SET", "k", 2);
-  // The old master's pause outlasts its timeout, because it cannot know whether the replica has won.
-  expect(await Promise.race([write, sim.sleep(6000).then(() => "paused")])).toBe("paused");
+  expect(await Promise.race([write, sim.sleep(4000).then(() => "paused")])).toBe("paused");
   for (const heal of heals) heal();
   expect(await write).toBe("OK");
   await cluster.untilHealthy();
