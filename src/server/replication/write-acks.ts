@@ -249,13 +249,18 @@ export class WriteAcks implements ReplyCondition {
   #updateLinks(view: Readonly<ClusterState>): void {
     const nowMs = steadyMs();
     const hasStalled = nowMs - this.#refreshedAtMs > STALL_MS;
-    const isExcused = hasStalled || this.disk.stalledMs > STALL_MS;
+    const isDiskStalled = this.disk.stalledMs > STALL_MS;
     this.#refreshedAtMs = nowMs;
+    // The stream waits for the fsync, so the replicas close their silent links. They must stay listed to take over.
+    if (isDiskStalled && this.parts.conditions.aofError === undefined) {
+      for (const link of this.#links.values()) link.pace.excuse(nowMs);
+      return;
+    }
     this.#links = linksByNode(view, this.master.replicas);
     const lastWrite = this.#committed.lastWriteBefore(this.parts.backlog.end);
     for (const [id, link] of this.#links) {
       link.lacksWrite ||= this.master.mayLackWrite(link);
-      if (isExcused) link.pace.excuse(nowMs);
+      if (hasStalled || isDiskStalled) link.pace.excuse(nowMs);
       if (link.phase !== "online" || link.lacksWrite || !mayList(view, view.nodes.get(id)))
         link.pace.exclude();
       else
