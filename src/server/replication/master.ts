@@ -462,7 +462,7 @@ export class ReplicationMaster {
     if (backlog.window > 0) return;
     state.renewHistory();
     backlog.window = config.number("repl-backlog-size");
-    this.#pingedAtMs = steadyMs();
+    this.restartBacklogTtl();
   }
 
   /** Returns true if only the replica's direction of the link is silent, which the replica itself cannot notice. */
