@@ -139,6 +139,28 @@ export async function untilReplicating(replicaPorts: readonly number[]): Promise
   await eventually(isUp, `replicas ${replicaPorts.join(", ")} are connected to their masters`);
 }
 
+/** Waits until each replica is connected and, if its shard has an in-sync list, may be elected. */
+export async function untilElectable(replicaPorts: readonly number[]): Promise<void> {
+  await untilReplicating(replicaPorts);
+  for (const port of replicaPorts)
+    await eventually(() => isElectable(port), `replica ${port} is in the in-sync list`);
+}
+
+async function isElectable(port: number): Promise<boolean> {
+  const replica = await info(port, "replication");
+  const masterPort = Number(replica["master_port"]);
+  if (!(await keepsLists(masterPort))) return true;
+  const master = await info(masterPort, "replication");
+  if (master["in_sync_rules"] !== "slotmesh") return master["in_sync_rules"] !== undefined;
+  const id = String(await must({ port }, "CLUSTER", "MYID"));
+  if (!master["in_sync_nodes"]!.includes(id)) return false;
+  return !(await keepsLists(port)) || (await info(port, "replication"))["in_sync_status"] === "listed";
+}
+
+/** Redis, Valkey and the previous release lack the directive. */
+const keepsLists = async (port: number): Promise<boolean> =>
+  ((await must({ port }, "CONFIG", "GET", "async-replication")) as unknown[]).length > 0;
+
 /**
  * Waits until a node's nodes.conf is up to date. Some changes are first written to a journal and reach the
  * file a little later.
@@ -207,7 +229,7 @@ export async function createWithCli(servers: readonly Server[], replicas: number
 
 /**
  * Starts nodes and creates a cluster with redis-cli. Waits until the nodes agree, the state is ok and the
- * replicas are connected.
+ * replicas may be elected.
  */
 export async function startCluster(
   scope: Scope,
@@ -219,6 +241,6 @@ export async function startCluster(
   const ports = servers.map(({ port }) => port);
   const nodes = await untilAgreed(ports);
   await untilOk(ports);
-  await untilReplicating(nodes.filter(({ flags }) => flags.includes("slave")).map(({ port }) => port));
+  await untilElectable(nodes.filter(({ flags }) => flags.includes("slave")).map(({ port }) => port));
   return { servers, nodes };
 }

@@ -8,8 +8,8 @@ import {
   shortenNodeTimeout,
   startNodes,
   untilAgreed,
+  untilElectable,
   untilOk,
-  untilReplicating,
   type NodeLine,
 } from "../../support/cluster.ts";
 import { eventually } from "../../support/eventually.ts";
@@ -41,7 +41,7 @@ async function start(kinds: {
   await createWithCli(servers, 1);
   const nodes = await untilAgreed(ports);
   await untilOk(ports);
-  await untilReplicating(nodes.filter(isReplica).map(({ port }) => port));
+  await untilElectable(nodes.filter(isReplica).map(({ port }) => port));
   await redisCli(["-c", "-p", ports[0]!], {
     stdin: KEYS.map((key) => `set ${key} "value of ${key}"\n`).join(""),
   });
@@ -61,7 +61,7 @@ describe.each(variants([{ ours: 6 }, { ours: 3, redis: 3 }], 1))("a cluster of %
     await untilAgreed(ports);
     await untilOk(ports);
     const former = nodes.filter((seen) => !isReplica(seen));
-    await untilReplicating(former.map(({ port }) => port));
+    await untilElectable(former.map(({ port }) => port));
     await expectKeys(ports[0]!);
 
     const [victim] = replicas;

@@ -11,8 +11,8 @@ import {
   info,
   PROMPT_REPLICATION,
   untilAgreed,
+  untilElectable,
   untilOk,
-  untilReplicating,
 } from "../../support/cluster.ts";
 import { eventually } from "../../support/eventually.ts";
 import { tagsFor } from "../../support/load/slots.ts";
@@ -107,7 +107,7 @@ for (const peer of PEERS)
     async function settle(): Promise<void> {
       await untilAgreed(portsOf(members()));
       await untilOk(portsOf(members()));
-      await untilReplicating(portsOf(replicas()));
+      await untilElectable(portsOf(replicas()));
     }
 
     async function expectData(onePerShard: readonly Member[]): Promise<void> {
@@ -358,6 +358,7 @@ for (const peer of PEERS)
           "cluster-replica-validity-factor",
           0,
         );
+        await untilElectable([shard.replica.port]);
         await shard.master.server.stop("SIGKILL");
         await eventually(() => isMaster(shard.replica), WAIT_MS);
         shard.master = shard.replica;

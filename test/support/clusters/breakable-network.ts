@@ -61,6 +61,13 @@ export class BreakableNetwork {
     }`);
   }
 
+  /** Drops all traffic between two nodes, until `heal` is called. */
+  async cutLink(a: number, b: number): Promise<void> {
+    const rule = (from: number, to: number): string =>
+      `add rule inet ${this.#table} cut ct mark ${from} meta l4proto tcp ct original proto-dst { ${to}, ${to + BUS} } drop`;
+    await nft(`${rule(a, b)}\n${rule(b, a)}`);
+  }
+
   /** Drops the traffic between a replica and its master's client port, until `heal` is called. The bus still works. */
   async stallReplication(replicaPort: number, masterPort: number): Promise<void> {
     const link = `ct mark ${replicaPort} meta l4proto tcp ct original proto-dst ${masterPort}`;

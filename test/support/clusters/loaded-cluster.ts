@@ -8,7 +8,7 @@ import { BreakableNetwork, canBreakNetwork } from "./breakable-network.ts";
 import type { Scope } from "../cleanup.ts";
 import { Client } from "../client.ts";
 import { type KeyVersions, ClusterLoad } from "./cluster-load.ts";
-import { createWithCli, type NodeLine, nodesOf, untilAgreed, untilOk, untilReplicating } from "../cluster.ts";
+import { createWithCli, type NodeLine, nodesOf, untilAgreed, untilElectable, untilOk } from "../cluster.ts";
 import { eventually } from "../eventually.ts";
 import { freePorts } from "../ports.ts";
 import { type Random } from "../random.ts";
@@ -129,7 +129,7 @@ export class LoadedCluster {
     await untilAgreed(ports);
     await untilOk(ports);
     const nodes = await untilAgreed(ports);
-    await untilReplicating(nodes.filter((node) => !isMaster(node)).map(({ port }) => port));
+    await untilElectable(nodes.filter((node) => !isMaster(node)).map(({ port }) => port));
     return nodes;
   }
 
