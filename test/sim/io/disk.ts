@@ -12,9 +12,9 @@ import {
 import { systemError } from "./disk/errors.ts";
 import { File } from "./disk/file.ts";
 import { Directory, type Entry } from "./disk/tree.ts";
-import { type DiskEnvironment, type Handle, Volume } from "./disk/volume.ts";
+import { type DiskEnvironment, type DiskImage, type Handle, Volume } from "./disk/volume.ts";
 
-export type { DiskEnvironment, Volume };
+export type { DiskEnvironment, DiskImage, Volume };
 
 const { O_APPEND, O_CREAT, O_EXCL, O_RDONLY, O_RDWR, O_TRUNC, O_WRONLY, S_IFDIR, S_IFREG } = constants;
 const FLAGS: Readonly<Record<string, number>> = {
@@ -72,7 +72,7 @@ export class SimulatedDisk implements FileSystem {
       const wait = (maxWaitMs: number): boolean => {
         // The fsync of a killed process must not finish. Closing the descriptor does not cancel it.
         if (this.#handles.has(file)) this.#handle(file, "fdatasync");
-        const leftMs = Math.max(0, endsAtMs - this.environment.nowMs());
+        const leftMs = Math.max(handle.volume.hangsForMs, endsAtMs - this.environment.nowMs());
         this.#block(Math.min(leftMs, maxWaitMs));
         if (leftMs <= maxWaitMs) throwIfError(finish());
         return leftMs <= maxWaitMs;
@@ -156,7 +156,7 @@ export class SimulatedDisk implements FileSystem {
     const handle = this.#handle(file, syscall);
     const finish = handle.volume.beginSync(handle, syscall);
     handle.volume.blockingSyncCount++;
-    this.#block(handle.volume.fsyncMs);
+    this.#block(Math.max(handle.volume.hangsForMs, handle.volume.fsyncMs));
     throwIfError(finish());
   }
 
@@ -168,7 +168,7 @@ export class SimulatedDisk implements FileSystem {
     this.beforeSync();
     const handle = this.#handle(file, syscall);
     const finish = handle.volume.beginSync(handle, syscall);
-    handle.volume.inBackground(handle.volume.fsyncMs, () => done(finish()));
+    handle.volume.afterSync(() => done(finish()));
   }
 
   fdatasync(file: number, done: Callback): void {

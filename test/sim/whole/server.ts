@@ -6,7 +6,7 @@ import { StartError } from "../../../src/io/serving/start-error.ts";
 import { DiskFailure } from "../../../src/server/base/status.ts";
 import { Node } from "../../../src/server/node.ts";
 import type { Argument, Plain } from "../../support/resp.ts";
-import type { Volume } from "../io/disk.ts";
+import type { DiskImage, Volume } from "../io/disk.ts";
 import { Process } from "../io/scheduler.ts";
 import { nameOf, rootOf, type Simulation } from "../io/simulation.ts";
 import { Connection, Connections, isError, NO_REPLY } from "./connection.ts";
@@ -17,6 +17,9 @@ export type Directives = Readonly<Record<string, string | number>>;
 const REPLY_TIMEOUT_MS = 3000;
 /** Duration of an fsync on a healthy disk. */
 export const FSYNC_MS = 0.3;
+
+/** The default save points. Unlike the `save ""` of a simulated cluster, they leave the AOF on. */
+export const DEFAULT_FILES: Directives = { save: new Config().text("save") };
 
 export class Server {
   readonly host: string;
@@ -34,6 +37,8 @@ export class Server {
   mayFailOnDisk = false;
   /** Called just before a process ends for any reason, while its node and its disk are still unchanged. */
   readonly exitListeners = new Set<() => void>();
+  /** Called with the earlier files after `replaceDisk`. */
+  readonly diskListeners = new Set<(before: DiskImage) => void>();
   readonly #connections: Connections;
   /** See `startEmptyNode`. */
   #emptyNode: Server | undefined;
@@ -70,10 +75,20 @@ export class Server {
     return state !== undefined && isElectable(state);
   }
 
+  /** The fields of INFO replication at this instant, read without a connection. None while the node is down. */
+  get replicationInfo(): Record<string, string> {
+    const { node, process } = this;
+    if (node === undefined) return {};
+    const { connections, introspection } = node.layers;
+    return process!.within(() =>
+      fieldsOf(introspection.admin.info(new Set(["replication"]), connections.users.superuser)),
+    );
+  }
+
   /** Starts the node on the files that the machine has. Does nothing if the node is running. */
   start(): this {
     if (this.isRunning) return this;
-    this.#stopEmptyNode();
+    this.stopEmptyNode();
     const { sim, host } = this;
     sim.note(`* start ${this.name}`);
     sim.network.powerOn(host);
@@ -113,7 +128,7 @@ export class Server {
 
   /** Starts a node without files on this stopped machine. It runs at most until this server starts again. */
   startEmptyNode(): Server {
-    this.#stopEmptyNode();
+    this.stopEmptyNode();
     this.#connections.close(); // a request that is waiting for the machine must not reach the empty node
     this.sim.note(`* an empty node gets the address of ${this.name}`);
     const dir = `${rootOf(this.host)}/empty-${this.sim.lines.length}`;
@@ -124,7 +139,7 @@ export class Server {
     return (this.#emptyNode = empty.start());
   }
 
-  #stopEmptyNode(): void {
+  stopEmptyNode(): void {
     if (this.#emptyNode?.isRunning === true) this.#emptyNode.kill();
   }
 
@@ -173,9 +188,35 @@ export class Server {
     this.sim.note(`* power loss on ${this.name}`);
     this.powerLosses++;
     this.sim.network.powerOff(this.host);
-    this.#stopEmptyNode();
+    this.stopEmptyNode();
     this.#exit();
     this.volume.losePower();
+  }
+
+  /** Cuts the power, and replaces all files: with an earlier `volume.image()`, or with none for a lost disk. */
+  replaceDisk(image: DiskImage = new Map()): void {
+    if (this.isRunning) this.losePower();
+    const before = this.volume.image();
+    this.volume.restore(image);
+    for (const listener of this.diskListeners) listener(before);
+  }
+
+  /** Cuts the power, and removes about the second half of the AOF's last file, and its journal. */
+  truncateAof(): void {
+    this.losePower();
+    const image = new Map(this.volume.image());
+    const increments = [...image.keys()].filter((path) => path.endsWith(".incr.aof"));
+    const path = increments.toSorted((a, b) => a.localeCompare(b, "en", { numeric: true })).at(-1);
+    if (path === undefined) return;
+    const content = image.get(path)!;
+    image.delete(`${path}.journal`);
+    // The cut follows the end of a batch closely, so the incomplete record contains no key.
+    const batchEnds = [...content.toString("latin1").matchAll(/#CRC:.{8}\r\n/g)].map(
+      (match) => match.index + match[0].length,
+    );
+    const size = (batchEnds[(batchEnds.length - 1) >> 1] ?? 0) + 2;
+    this.sim.note(`* the AOF of ${this.name} is cut from ${content.length} to ${size} bytes`);
+    this.replaceDisk(image.set(path, content.subarray(0, size)));
   }
 
   /** Like `kill` or `losePower`, for a hook that runs inside a system call of this server's process. */

@@ -34,6 +34,12 @@ export interface Handle {
   holdsLock: boolean;
 }
 
+/** The content of each file of a volume, by absolute path. */
+export type DiskImage = ReadonlyMap<string, Buffer>;
+
+/** How often a background fsync checks whether a hung disk has resumed. */
+const HUNG_POLL_MS = 100;
+
 export class Volume {
   /** Writes that would raise `usedBytes` above this limit are cut short, and then fail with ENOSPC. */
   capacityBytes = Infinity;
@@ -56,6 +62,7 @@ export class Volume {
   blockingSyncCount = 0;
   readonly tree: Tree;
   readonly handles = new Set<Handle>();
+  #hangsUntilMs = 0;
   #killCount = 0;
   #bootCount = 0;
   #lastInode = 2;
@@ -77,6 +84,34 @@ export class Volume {
     const files = new Set(this.tree.files().map(([, file]) => file));
     for (const { entry } of this.handles) if (entry instanceof File) files.add(entry);
     return [...files].reduce((sum, file) => sum + file.cache.size, 0);
+  }
+
+  /** The time until a hung disk resumes. 0 if the disk does not hang. */
+  get hangsForMs(): number {
+    return Math.max(0, this.#hangsUntilMs - this.environment.nowMs());
+  }
+
+  /**
+   * Lets no fsync finish for `durationMs`. A later call replaces the duration, except for a process that is already
+   * blocked in an fsync.
+   */
+  hang(durationMs: number): void {
+    this.#hangsUntilMs = durationMs === 0 ? 0 : this.environment.nowMs() + durationMs;
+  }
+
+  /** Returns a copy of all files as they are in the page cache. */
+  image(): DiskImage {
+    return new Map(this.tree.files().map(([path, file]) => [path, file.cache.toBuffer()]));
+  }
+
+  /** Durably replaces all files. No process may be running. */
+  restore(image: DiskImage): void {
+    for (const path of this.list()) {
+      const link = this.tree.resolve(path, "rm");
+      this.tree.change({ ...link, entry: undefined });
+      this.tree.sync(link.parent.version);
+    }
+    for (const [path, content] of image) this.write(path, content);
   }
 
   /**
@@ -181,6 +216,11 @@ export class Volume {
       handle.seenErrorCount = entry.errorCount;
       return systemError("EIO", syscall);
     };
+  }
+
+  /** Like `inBackground`, for the end of an fsync. */
+  afterSync(run: () => void, delayMs = this.fsyncMs): void {
+    this.inBackground(delayMs, () => (this.hangsForMs > 0 ? this.afterSync(run, HUNG_POLL_MS) : run()));
   }
 
   /** Schedules `run`, which is skipped if the process is killed first. */
