@@ -91,8 +91,8 @@ export class Cluster {
   }
 
   /** Starts a server on a new machine. The server is not part of the cluster yet. */
-  async startServer(): Promise<Server> {
-    const server = new Server(this.sim, ++this.#lastNumber, this.directives).start();
+  async startServer(number = ++this.#lastNumber): Promise<Server> {
+    const server = new Server(this.sim, number, this.directives).start();
     server.id = String(await this.retry(server, "CLUSTER", "MYID"));
     this.sim.names.set(server.id, server.name);
     return server;
@@ -180,16 +180,33 @@ export class Cluster {
     return undefined;
   }
 
-  /** In a healthy cluster, all servers agree and every replica has caught up with the master of its shard. */
+  /** In a healthy cluster, all servers agree, and every replica has caught up with its master and is listed. */
   async healthProblem(): Promise<string | undefined> {
     let problem = await this.agreementProblem();
-    for (const shard of this.shards) problem ??= await this.replicationProblem(shard);
+    for (const shard of this.shards)
+      problem ??= (await this.replicationProblem(shard)) ?? listingProblem(shard);
     return problem;
   }
 
   untilHealthy(timeoutMs = 30_000): Promise<void> {
     return untilSolved(this.sim, timeoutMs, () => this.healthProblem());
   }
+}
+
+/** Names a replica that should be on the in-sync list of its running master, but is not. */
+export function listingProblem(shard: Shard): string | undefined {
+  const master = shard.find(({ isMaster }) => isMaster);
+  const { in_sync_rules: rules = "slotmesh", in_sync_nodes: ids = "" } = master?.replicationInfo ?? {};
+  const { config, cluster } = master?.node ?? {};
+  if (rules !== "slotmesh" || config?.flag("async-replication") || !cluster?.state.myself.slotCount)
+    return undefined;
+  const missing = shard.find(
+    (server) =>
+      server !== master &&
+      server.node?.config.flag("cluster-replica-no-failover") !== true &&
+      !(server.isAnnounced && ids.includes(server.id)),
+  );
+  return missing && `${missing.name} is not on the in-sync list of ${master!.name}`;
 }
 
 /** Waits until `findProblem` finds none. Rejects with the last problem after the timeout. */
