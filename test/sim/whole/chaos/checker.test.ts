@@ -26,7 +26,6 @@ function sampleHistory(database = 0): TagHistory {
     ids: [1, 2],
     acknowledgedLength: 1,
     isFromReplacedMaster: false,
-    isFromNewMaster: false,
   });
   history.increments.push(acknowledged(4, 1), write(5, "unknown"));
   history.keys.set(6, { set: acknowledged(6), ttlMs: undefined });
@@ -43,7 +42,6 @@ function sampleHistory(database = 0): TagHistory {
     ids: [30, 31],
     acknowledgedLength: 1,
     isFromReplacedMaster: false,
-    isFromNewMaster: false,
   });
   history.members.set(33, { set: acknowledged(33), ttlMs: undefined });
   history.members.set(34, { set: acknowledged(34), ttlMs: undefined, deletion: acknowledged(35, 1) });
@@ -168,16 +166,16 @@ test("an unanswered pop excuses no element that was pushed after the server saw 
 
 test("only a replaced master may miss an acknowledged append", () => {
   const history = sampleHistory();
-  history.reads.push({ ids: [], acknowledgedLength: 1, isFromReplacedMaster: true, isFromNewMaster: false });
+  history.reads.push({ ids: [], acknowledgedLength: 1, isFromReplacedMaster: true });
   expect(problemsOf(history, CORRECT, true)).toEqual([]);
-  history.reads.push({ ids: [], acknowledgedLength: 1, isFromReplacedMaster: false, isFromNewMaster: false });
+  history.reads.push({ ids: [], acknowledgedLength: 1, isFromReplacedMaster: false });
   expect(problemsOf(history, CORRECT, true).join()).toContain("a read returned 0 of 1 acknowledged elements");
 });
 
 test("only a replaced master may miss an entry of the JSON document or an item of the Bloom filter", () => {
   for (const isFromReplacedMaster of [true, false]) {
     const history = sampleHistory();
-    history.entryReads.push({ ids: [], acknowledgedLength: 1, isFromReplacedMaster, isFromNewMaster: false });
+    history.entryReads.push({ ids: [], acknowledgedLength: 1, isFromReplacedMaster });
     history.filterReads.push({ missingIds: [40], isFromReplacedMaster });
     expect(problemsOf(history, CORRECT, true)).toHaveLength(isFromReplacedMaster ? 0 : 2);
   }
@@ -233,11 +231,6 @@ test("a restart after a key-by-key migration excuses no partial transfer that wa
   expect(problemsOf(history, final, false).join()).toContain("a transfer is partial");
 });
 
-test("only an unacknowledged element that a new master has served may disappear", () => {
-  const history = sampleHistory();
-  history.reads[0] = { ...history.reads[0]!, isFromNewMaster: true };
-  expect(problemsOf(history, { ...CORRECT, list: [1] }, true)).toEqual([]);
-  expect(problemsOf(history, { ...CORRECT, list: [] }, true).join()).toContain("append 1 was acknowledged");
-  history.reads.push({ ids: [], acknowledgedLength: 1, isFromReplacedMaster: false, isFromNewMaster: true });
-  expect(problemsOf(history, CORRECT, true).join()).toContain("a read returned 0 of 1");
+test("an element that was read may not disappear, even if its write was never acknowledged", () => {
+  expect(problemsOf(sampleHistory(), { ...CORRECT, list: [1] }, true).join()).toContain("a read of 2 elements is lost");
 });

@@ -165,9 +165,8 @@ function* lostAppends(
 ): Generator<string> {
   for (const { id, result } of acknowledged(appends))
     if (list[result! - 1] !== id) yield `${noun} ${id} was acknowledged at position ${result} and is lost`;
-  // A new master may serve elements that were never acknowledged. The loop above covers all others.
-  for (const { ids: read, isFromNewMaster } of reads)
-    if (!isFromNewMaster && read.some((id, at) => list[at] !== id))
+  for (const { ids: read } of reads)
+    if (read.some((id, at) => list[at] !== id))
       yield `a read of ${read.length} elements is lost, up to ${noun} ${read.at(-1)}`;
 }
 

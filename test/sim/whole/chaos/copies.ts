@@ -27,22 +27,3 @@ export function hasKeysOf({ node }: Server, { database, slot, isPinned }: TagHis
     isPinned ? node.keys.databases.size(each) : node.keys.slots.countInSlot(slot, each);
   return count(database) + count(importingDatabase(database)) > 0;
 }
-
-/** Returns a text that is equal for two running processes if they have the same keys and values of the history. */
-export function contentsOf({ node }: Server, { database, slot, isPinned }: TagHistory): string {
-  const { keys, memory, layers } = node!;
-  const selected = memory.database;
-  const lines: string[] = [];
-  for (const each of [database, importingDatabase(database)]) {
-    memory.database = each;
-    const names: Uint8Array[] = [];
-    const visit = (key: { ptr: number; length: number }): void => void names.push(keys.bytesOf(key));
-    keys.asStored(() => {
-      if (isPinned) for (let at = 0n; (at = keys.databases.scan(at, 1000, visit, true)) !== 0n;);
-      else keys.slots.keysInSlot(slot, Infinity, visit);
-      for (const name of names) lines.push(`${each} ${name} ${layers.base.rdb.digestOf(keys.copyIn(name))}`);
-    });
-  }
-  memory.database = selected;
-  return lines.toSorted().join("\n");
-}

@@ -3,8 +3,9 @@ import type { Random } from "../../../support/random.ts";
 import { DEFAULT_BUFFER_BYTES, type Route } from "../../io/network.ts";
 import { READING_MS } from "../../io/scheduler.ts";
 import type { Simulation } from "../../io/simulation.ts";
-import type { Cluster } from "../cluster.ts";
+import { type Cluster, listingProblem } from "../cluster.ts";
 import { PORT } from "../connection.ts";
+import { hasAof, isAsynchronous, syncsEveryWrite } from "../judge/observations.ts";
 import type { ProxyServer } from "../proxy.ts";
 import { FSYNC_MS, type Server } from "../server.ts";
 import { silenceConnection } from "../silence.ts";
@@ -14,7 +15,7 @@ import type { Losses } from "./losses.ts";
 import { Outage, type OutageKind } from "./outage.ts";
 import { CHAOS_MS, type Pace } from "./pace.ts";
 import type { Profile } from "./profiles.ts";
-import type { SyncMonitor } from "./sync-monitor.ts";
+import { replacedMasters, type SyncMonitor } from "./sync-monitor.ts";
 
 /** The wall clock of a machine is never further than this from the true time. */
 export const MAX_CLOCK_OFFSET_MS = 600_000;
@@ -46,7 +47,15 @@ export class Faults {
   readonly #badDisks = new Set<Server>();
   /** The members of the shards whose master is rebooting. */
   readonly #rebooting = new Set<Server>();
-  readonly counts = { clockSteps: 0, emptyNodes: 0, quickReboots: 0, outages: 0, outagesWithProgress: 0 };
+  readonly counts = {
+    clockSteps: 0,
+    emptyNodes: 0,
+    hungDisks: 0,
+    truncatedAofs: 0,
+    quickReboots: 0,
+    outages: 0,
+    outagesWithProgress: 0,
+  };
   /** The servers of each current fault of the network, a process or a disk. */
   readonly #affected = new Set<{ readonly servers: readonly Server[]; readonly sparesBus: boolean }>();
   proxies: readonly ProxyServer[] = [];
@@ -225,21 +234,16 @@ export class Faults {
     const shardShare = profile.guarantee === "lastProcess" ? 1 : 0.6;
     const group = (): Server[] =>
       this.#random.chance(shardShare) ? cluster.shardOf(any()) : cluster.servers;
-    if (profile.crashes === "wholeShards")
-      return [
-        [2, () => this.#blackout(group())],
-        [1, () => this.#blackout(group(), true)],
-        [2, () => this.#delay(any(), SHORT_DELAY_MS)],
-        [1, () => this.#resetConnections(any())],
-        [1, () => this.#silenceConnection(any())],
-      ];
     return [
       [4, () => this.#crash(any())],
       [3, () => this.#restartCleanly(any())],
       ...mild,
       [3, () => this.#partition()],
       [1, () => this.#pause(any())],
+      [1, () => this.#cutLink(any(), any())],
       [1, () => this.#breakDisk(any())],
+      [1, () => this.#hangDisk(any())],
+      [syncsEveryWrite(profile) && !isAsynchronous(profile) ? 3 : 0, () => this.#truncateAof(any())],
       [profile.hasBlackouts ? 1 : 0, () => this.#blackout(group())],
       [profile.hasBlackouts ? 1 : 0, () => this.#blackout(group(), true)],
     ];
@@ -318,6 +322,14 @@ export class Faults {
     for (const heal of heals) heal();
   }
 
+  async #cutLink(a: Server, b: Server): Promise<void> {
+    if (a === b) return;
+    const { network } = this.#sim;
+    const heals = [network.route(a.host, b.host).cut(), network.route(b.host, a.host).cut()];
+    await this.#lasts([a, b], `cut the link between ${a.name} and ${b.name}`, 4000);
+    for (const heal of heals) heal();
+  }
+
   async #pause(server: Server): Promise<void> {
     const { process, name } = server;
     process!.isPaused = true;
@@ -348,6 +360,26 @@ export class Faults {
     volume.fsyncMs = this.#random.pick([5, 30, 150]);
     await this.#lasts([server], `fsync takes ${volume.fsyncMs} ms on ${name}`, 2500);
     volume.fsyncMs = FSYNC_MS;
+  }
+
+  async #hangDisk(server: Server): Promise<void> {
+    const { volume, name } = server;
+    if (volume.hangsForMs > 0) return;
+    const ms = Math.ceil(3000 * this.#random.unit());
+    this.counts.hungDisks++;
+    this.#sim.note(`* the disk of ${name} hangs for ${ms} ms`);
+    volume.hang(ms);
+    await this.#affect([server], this.#sim.sleep(ms));
+  }
+
+  /** Strikes only while all nodes of the shard are listed, so that another disk has every acknowledged write. */
+  async #truncateAof(server: Server): Promise<void> {
+    const shard = this.cluster.shardOf(server);
+    if (shard.length < 2 || !this.monitor.isInSync(shard) || this.#hasOutage(shard)) return;
+    if (listingProblem(shard) !== undefined || replacedMasters(this.cluster).length > 0) return;
+    this.counts.truncatedAofs++;
+    server.truncateAof();
+    await this.#restartLater(server);
   }
 
   /**
@@ -427,11 +459,9 @@ export class Faults {
 
   /** Where no node may crash, only a replica with an AOF is restarted. */
   async #restartCleanly(server: Server): Promise<void> {
-    const { crashes, directives } = this.profile;
+    const { crashes } = this.profile;
     const mayStop =
-      crashes === "none"
-        ? !server.isMaster && "appendonly" in directives
-        : crashes === "any" && !this.#isSpared(server);
+      crashes === "none" ? !server.isMaster && hasAof(server) : crashes === "any" && !this.#isSpared(server);
     if (!server.isRunning || !mayStop || this.#rebooting.has(server)) return;
     if (crashes === "any" && this.#random.chance(0.5)) await this.#requestShutdown(server);
     else server.shutDownNow();
@@ -448,10 +478,6 @@ export class Faults {
 
   /** @param isClean true if the nodes shut down instead of losing power */
   async #blackout(servers: readonly Server[], isClean = false): Promise<void> {
-    // With asynchronous replication, a promotion that the old master has not learned of can lose writes.
-    const isSettled = (server: Server): boolean =>
-      server.isRunning && this.cluster.shardOf(server).filter(({ isMaster }) => isMaster).length === 1;
-    if (this.profile.crashes === "wholeShards" && !servers.every(isSettled)) return;
     if (this.profile.guarantee === "lastProcess" && this.#avoidsLoss()) return;
     const late = new Set(servers.filter(({ isMaster }) => this.#random.chance(isMaster ? 0.4 : 0.1)));
     for (const server of servers)

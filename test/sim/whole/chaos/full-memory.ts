@@ -3,6 +3,7 @@ import { slotOf } from "../../../support/load/slots.ts";
 import type { Argument } from "../../../support/resp.ts";
 import type { Cluster } from "../cluster.ts";
 import { isError } from "../connection.ts";
+import { hasAof } from "../judge/observations.ts";
 import { Router } from "../router.ts";
 import type { Server } from "../server.ts";
 
@@ -113,7 +114,7 @@ async function runInBackground(
 async function restartShard(cluster: Cluster, master: Server): Promise<void> {
   const replicas = cluster.shardOf(master).filter((server) => server !== master);
   for (const replica of replicas) replica.kill();
-  void master.call("SHUTDOWN", master.directives["appendonly"] === "yes" ? "NOSAVE" : "SAVE", "NOW");
+  void master.call("SHUTDOWN", hasAof(master) ? "NOSAVE" : "SAVE", "NOW");
   await cluster.sim.until(`the full node ${master.name} has shut down`, () => !master.isRunning);
   await cluster.retry(master.start(), "DBSIZE");
   await master.must("DEBUG", "CHANGE-REPL-ID");

@@ -32,8 +32,6 @@ export interface ListRead {
   readonly acknowledgedLength: number;
   /** True if a replica had been elected in place of that master when the read was sent. */
   readonly isFromReplacedMaster: boolean;
-  /** True if that master had been promoted or restarted, and had not acknowledged a write since. */
-  readonly isFromNewMaster: boolean;
 }
 
 /** A read of all acknowledged items of a filter from a master. */

@@ -1,7 +1,8 @@
-// Runs one judge for each shard of a run with `cluster-write-acks`. The judges check progress during the faults.
+// Runs one judge for each shard of a run with synchronous replication. The judges check progress during the faults.
 import { slotOf } from "../../../support/load/slots.ts";
 import type { Cluster } from "../cluster.ts";
 import { Judge } from "../judge/judge.ts";
+import type { Guarantee } from "./profiles.ts";
 
 /** Each write of a probe adds a key, and `rdb-key-save-delay` makes each key prolong a full sync. */
 const PROBE_INTERVAL_MS = 300;
@@ -11,13 +12,17 @@ export class Judges {
   hasOtherFault: (slot: number) => boolean = () => false;
   #judges: Judge[] = [];
 
-  constructor(private readonly cluster: Cluster) {}
+  constructor(
+    private readonly cluster: Cluster,
+    private readonly guarantee: Guarantee,
+  ) {}
 
   /** @param tags hash tags whose slots stay in their shards */
   async start(tags: readonly string[]): Promise<void> {
     const start = (slot: number): Promise<Judge> =>
       Judge.start(this.cluster, slot, {
         intervalMs: PROBE_INTERVAL_MS,
+        excusesLosses: this.guarantee !== "everything",
         hasOtherFault: () => this.hasOtherFault(slot),
       });
     this.#judges = await Promise.all(tags.map((tag) => start(slotOf(tag))));

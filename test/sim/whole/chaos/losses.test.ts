@@ -44,22 +44,21 @@ scenario(
   },
 );
 
-for (const [index, tag] of ["a", "b", "pinned"].entries())
-  scenario(`a replica that lacks only a write of history ${tag} keeps the others verified`, async (sim) => {
-    const { shard, write, excused } = await start(sim);
-    cut(sim, [shard[0]], [shard[2]]);
-    await write(index);
-    shard[1].kill();
-    shard[0].kill();
-    expect(excused()).toEqual([tag]);
-    shard[2].kill();
-    expect(excused()).toHaveLength(3);
-  });
+scenario("an outdated replica keeps no history verified", async (sim) => {
+  const { shard, write, excused } = await start(sim);
+  cut(sim, [shard[0]], [shard[2]]);
+  await write(0);
+  shard[1].kill();
+  expect(excused()).toEqual([]);
+  shard[0].kill();
+  expect(excused()).toHaveLength(3);
+});
 
 scenario("a write that only the master had is not excused by the master's end", async (sim) => {
   const { shard, write, excused } = await start(sim);
   cut(sim, [shard[0]], shard.slice(1));
-  await write(0);
+  void shard[0].call("INCR", "unacknowledged");
+  await sim.sleep(20);
   shard[0].kill();
   expect(excused()).toEqual([]);
 });

@@ -2,7 +2,7 @@
 // which a process ends, and never the schedule of the faults.
 import type { Cluster } from "../cluster.ts";
 import type { Server } from "../server.ts";
-import { contentsOf, hasKeysOf, sharedOffset } from "./copies.ts";
+import { hasKeysOf, sharedOffset } from "./copies.ts";
 import type { TagHistory } from "./history.ts";
 import type { Guarantee } from "./profiles.ts";
 
@@ -83,10 +83,7 @@ export class Losses {
     // A process that has discarded the writes by itself, for example in a full sync, excuses nothing.
     if (!history.isDurable || !hasKeysOf(ending, history) || ending.node!.replication.offset < offset) return;
     for (const peer of this.#otherCopies(writes, ending)) copies.add(peer);
-    if (copies.size > 0) return;
-    // A process that is behind may lack only the writes of other histories.
-    const contents = contentsOf(ending, history);
-    for (const peer of this.#peersOf(ending)) if (contentsOf(peer, history) === contents) copies.add(peer);
+    // An outdated replica protects no history: its shard may have continued without it, and does not wait for it.
     if (copies.size === 0) this.#excuse(history, ending);
   }
 

@@ -2,6 +2,7 @@
 // restores each batch of keys as a separate write, so the files of the target's shard can have only some of the keys: a
 // snapshot was taken during the migration, or an AOF has lost its end before an fsync covered the last batch.
 import type { Cluster, Shard } from "../cluster.ts";
+import { hasAof } from "../judge/observations.ts";
 import type { Server } from "../server.ts";
 import type { TagHistory } from "./history.ts";
 import { markerOf, SERIES_NAMES } from "./series.ts";
@@ -24,8 +25,9 @@ export class MovedKeys {
   /** Call when all nodes of the target's shard have applied the migration. */
   onMigrated(history: TagHistory, shard: Shard): void {
     for (const server of shard) {
-      const hasAof = server.directives["appendonly"] === "yes";
-      const mayBePartial = hasAof ? this.#watchAof(server) : () => hasPartialSnapshot(server, history);
+      const mayBePartial = hasAof(server)
+        ? this.#watchAof(server)
+        : () => hasPartialSnapshot(server, history);
       this.#imports.push({ history, server, mayBePartial });
     }
   }

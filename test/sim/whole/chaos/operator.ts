@@ -3,6 +3,7 @@ import type { Random } from "../../../support/random.ts";
 import type { Simulation } from "../../io/simulation.ts";
 import { type Cluster, ownsSlot, type Shard, viewOf } from "../cluster.ts";
 import { isError, PORT } from "../connection.ts";
+import { syncsEveryWrite } from "../judge/observations.ts";
 import { isFinished, migrateKeyByKey, migrationStates } from "../migrations.ts";
 import type { Server } from "../server.ts";
 import type { Faults } from "./faults.ts";
@@ -209,7 +210,7 @@ export class Operator {
     for (const history of histories) history.wasInterrupted = true;
     for (const history of moved) history.keyMigrationEndedAtMs = Infinity;
     // Without `appendfsync always`, a power failure can undo SETSLOT NODE and leave the slot without an owner.
-    const mayForget = this.profile.losesPower && this.profile.directives["appendfsync"] !== "always";
+    const mayForget = this.profile.losesPower && !syncsEveryWrite(source);
     this.onMigration([slot]);
     const migration = migrateKeyByKey(cluster, source, target, slot, mayForget);
     const error = await this.#during("KeyMigration", migration).catch((cause: Error) => cause.message);
@@ -229,7 +230,7 @@ export class Operator {
     for (const history of moved) history.keyMigrationEndedAtMs = this.#sim.nowMs;
     if (wasInterrupted) this.#interruptedTargets.set(slot, shards[1]!);
     else this.counts.keyMigrations++;
-    const mayTruncate = this.profile.crashes === "any" && this.profile.directives["appendfsync"] !== "always";
+    const mayTruncate = this.profile.crashes === "any" && !syncsEveryWrite(source);
     if (mayTruncate && !wasInterrupted)
       for (const history of moved) this.#movedKeys.onMigrated(history, cluster.shardOf(target));
   }

@@ -1,12 +1,13 @@
 // The configurations that the seeds are spread over, and the faults that each one is exposed to.
 import type { Random } from "../../../support/random.ts";
-import type { Directives } from "../server.ts";
+import { isAsynchronous, requiredAcksOf } from "../judge/observations.ts";
+import { DEFAULT_FILES, type Directives } from "../server.ts";
 import type { KeyType } from "./search/indexes.ts";
 
 /**
  * What keeps an acknowledged write (see losses.ts).
  * - `everything`: no fault of the run may lose one.
- * - `lastProcess`: it survives while a running process has it.
+ * - `lastProcess`: it survives while a running process has it, unless that process is an outdated replica.
  * - `idleDisk`: it survives unless its process ends while the disk is busy or failing.
  * - `none`: an automatic failover may lose it at any time.
  */
@@ -18,11 +19,10 @@ export interface Profile {
   readonly directives: Directives;
   readonly guarantee: Guarantee;
   /**
-   * Which nodes may crash. `any`: any number at any time. `wholeShards`: all nodes of a shard at once. `wholeShards`
-   * and `none` rule out every fault that can cause an automatic failover. With `none`, a master may still reboot
-   * quickly when a replica has all its writes.
+   * Which nodes may crash. `any`: any number at any time. `none` rules out every fault that can cause an automatic
+   * failover, but a master may still reboot quickly when a replica has all its writes.
    */
-  readonly crashes: "any" | "wholeShards" | "none";
+  readonly crashes: "any" | "none";
   /** Whether one node is dead, frozen or cut off for longer than every timeout, or for ever. */
   readonly outage: "none" | "long" | "permanent";
   /** True if a crash may take the machine with it, and not only the process. */
@@ -39,76 +39,64 @@ export interface Profile {
   readonly keyType: KeyType;
 }
 
-const ALWAYS = { appendonly: "yes", appendfsync: "always" };
-const ACKS = { "cluster-write-acks": 1 };
-
-function anyPersistence(random: Random): Directives {
-  return random.pick<Directives>([{}, { save: "2 1" }, { appendonly: "yes" }, ALWAYS]);
-}
+// A simulated cluster has no data files unless its directives ask for them.
+const EVERYSEC = { appendonly: "yes", appendfsync: "everysec" };
+const VOLATILE: readonly Directives[] = [{ save: "" }, { save: "2 1", appendonly: "no" }, EVERYSEC];
 
 type Variant = Omit<
   Profile,
   "name" | "outage" | "migrationShare" | "fillsMemory" | "pinsDatabases" | "keyType"
 >;
 
-const asynchronous = (random: Random): Variant => ({
-  replicas: random.between(1, 2),
-  directives: anyPersistence(random),
-  guarantee: "none",
+const defaults = (replicas: number): Variant => ({
+  replicas,
+  directives: DEFAULT_FILES,
+  guarantee: "everything",
   crashes: "any",
   losesPower: true,
   hasBlackouts: true,
+});
+
+function writeAcks(random: Random): Variant {
+  const isDurable = random.chance(0.4);
+  return {
+    ...defaults(random.pick([1, 2, 2])),
+    directives: { ...(isDurable ? DEFAULT_FILES : random.pick(VOLATILE)), "cluster-write-acks": 1 },
+    guarantee: isDurable ? "everything" : "lastProcess",
+  };
+}
+
+const asynchronous = (random: Random): Variant => ({
+  ...defaults(random.between(1, 2)),
+  directives: { ...random.pick([...VOLATILE, DEFAULT_FILES]), "async-replication": "yes" },
+  guarantee: "none",
 });
 
 const planned = (random: Random): Variant => ({
+  ...asynchronous(random),
   replicas: 1,
-  directives: anyPersistence(random),
   guarantee: "everything",
   crashes: "none",
-  losesPower: true,
   hasBlackouts: false,
 });
 
-const writeAcks = (random: Random): Variant => ({
-  replicas: random.pick([1, 2, 2]),
-  directives: { ...random.pick<Directives>([{}, { save: "2 1" }, { appendonly: "yes" }]), ...ACKS },
-  guarantee: "lastProcess",
-  crashes: "any",
-  losesPower: true,
-  hasBlackouts: true,
-});
-
-const writeAcksAndAlways = (random: Random): Variant => ({
-  ...writeAcks(random),
-  directives: { ...ALWAYS, ...ACKS },
-  guarantee: "everything",
-});
-
-const always = (): Variant => ({
-  replicas: 0,
-  directives: ALWAYS,
-  guarantee: "everything",
-  crashes: "any",
-  losesPower: true,
-  hasBlackouts: true,
-});
-
 const everysec = (): Variant => ({
-  ...always(),
-  directives: { appendonly: "yes", appendfsync: "everysec" },
+  ...defaults(0),
+  directives: EVERYSEC,
   guarantee: "idleDisk",
   losesPower: false,
   hasBlackouts: false,
 });
 
-const powerFailures = (random: Random): Variant => ({
-  ...always(),
-  replicas: random.between(1, 2),
-  directives: { ...ALWAYS, "cluster-node-timeout": 1500 },
-  crashes: "wholeShards",
-});
-
-const VARIANTS = { asynchronous, planned, writeAcks, writeAcksAndAlways, always, everysec, powerFailures };
+const VARIANTS = {
+  oneReplica: () => defaults(1),
+  twoReplicas: () => defaults(2),
+  noReplica: () => defaults(0),
+  writeAcks,
+  asynchronous,
+  planned,
+  everysec,
+} satisfies Record<string, (random: Random) => Variant>;
 
 /** Each variant twice: with occasional slot migrations, and with little else than slot migrations. */
 const CHAOS_PROFILE_COUNT = 2 * Object.keys(VARIANTS).length;
@@ -120,13 +108,9 @@ export const isRollingRestart = (seed: number): boolean => seed % PROFILE_COUNT 
 /** One seed in this many fills memory. It is coprime with PROFILE_COUNT, so every profile gets such seeds. */
 const SEEDS_PER_FILL = 5;
 
-export const hasWriteAcks = ({ directives }: Pick<Profile, "directives">): boolean =>
-  "cluster-write-acks" in directives;
-
 function outageOf(variant: Variant, random: Random): Profile["outage"] {
   const { crashes, replicas } = variant;
-  const spareReplicas = replicas - (hasWriteAcks(variant) ? 1 : 0);
-  if (crashes === "wholeShards") return "none";
+  const spareReplicas = replicas - requiredAcksOf(variant);
   if (crashes === "any" && spareReplicas > 0) return random.pick(["none", "long", "permanent"] as const);
   return random.chance(replicas === 0 ? 0.15 : 0.4) ? "long" : "none";
 }
@@ -134,11 +118,11 @@ function outageOf(variant: Variant, random: Random): Profile["outage"] {
 function timeoutsFor(variant: Variant, outage: Profile["outage"], random: Random): Directives {
   if (outage === "none") return {};
   // The longer timeout shows a shard that waits for `repl-timeout` before it gives up on a silent replica.
-  const isShort = outage === "long" || !hasWriteAcks(variant) || random.chance(0.5);
+  const isShort = outage === "long" || isAsynchronous(variant) || random.chance(0.5);
   return {
     ...(isShort ? { "repl-timeout": 5, "repl-ping-replica-period": 1 } : { "repl-timeout": 40 }),
     // With the default, a replica gives up its candidacy if other faults delay the election.
-    ...(!hasWriteAcks(variant) && { "cluster-replica-validity-factor": 0 }),
+    ...(isAsynchronous(variant) && { "cluster-replica-validity-factor": 0 }),
   };
 }
 

@@ -5,6 +5,7 @@ import { slotOf } from "../../../support/load/slots.ts";
 import type { Simulation } from "../../io/simulation.ts";
 import { Cluster, ownsSlot, untilSolved, viewOf } from "../cluster.ts";
 import { runRollingRestart } from "../hosts/rolling-restart.ts";
+import { isAsynchronous } from "../judge/observations.ts";
 import { repairSlot } from "../migrations.ts";
 import { Router } from "../router.ts";
 import { BulkClient } from "./bulk-client.ts";
@@ -18,7 +19,7 @@ import { Losses } from "./losses.ts";
 import { Operator } from "./operator.ts";
 import { Pace } from "./pace.ts";
 import { chooseHistories, placementProblem } from "./placement.ts";
-import { hasWriteAcks, isRollingRestart, profileOf } from "./profiles.ts";
+import { isRollingRestart, profileOf } from "./profiles.ts";
 import { ProxyLoad } from "./proxy/load.ts";
 import { checkSearches } from "./search/checker.ts";
 import { Indexes } from "./search/indexes.ts";
@@ -57,7 +58,7 @@ async function runCluster(sim: Simulation, counts: Counts): Promise<void> {
   await pinnedIndexes.create(indexes);
   await workload.addInitialDocuments();
   const monitor = new SyncMonitor(cluster);
-  const judges = new Judges(cluster);
+  const judges = new Judges(cluster, profile.guarantee);
   const faults = new Faults(cluster, profile, monitor, losses, judges, pace);
   const proxyLoad = new ProxyLoad(cluster, faults, pace);
   const calmFromMs = sim.nowMs;
@@ -67,7 +68,7 @@ async function runCluster(sim: Simulation, counts: Counts): Promise<void> {
   for (const history of histories) history.usedFromMs += sim.nowMs - calmFromMs;
   const unusedTags = unusedTagPerShard(histories);
   const ballast = profile.fillsMemory ? new Ballast(cluster, sim.random.pick(unusedTags)) : undefined;
-  if (hasWriteAcks(profile)) await judges.start(unusedTags);
+  if (!isAsynchronous(profile)) await judges.start(unusedTags);
   judges.hasOtherFault = (slot) => slot === ballast?.slot;
   // Leave a little room, so that the clients reach the ceiling during the faults.
   await ballast?.removeLast(await ballast.fill(), sim.random.between(1, 10));
@@ -91,8 +92,11 @@ async function runCluster(sim: Simulation, counts: Counts): Promise<void> {
   await searchers.stop();
   const { absent } = faults;
   const hasSuccessor = (): boolean => cluster.shardOf(absent!).some((one) => one !== absent && one.isMaster);
-  const mustServe = (): boolean =>
-    hasWriteAcks(profile) ? judges.isProgressDue : hasSuccessor() || faults.wasSparedByOtherFaults();
+  const mustServe = async (): Promise<boolean> => {
+    if (isAsynchronous(profile)) return hasSuccessor() || faults.wasSparedByOtherFaults();
+    await judges.awaitProgress(); // a replica may not know yet that it is no longer listed
+    return judges.isProgressDue;
+  };
   // If the shard's other nodes have lost their data, only the absent node can have the acknowledged writes.
   if (absent !== undefined && !(await sim.poll(mustServe, TAKEOVER_MS, 250))) faults.endOutage();
   await Promise.all([operating, judges.awaitProgress(), stoppingProxies]);

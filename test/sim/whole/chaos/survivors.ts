@@ -1,5 +1,5 @@
 // The health of a cluster that has lost one node for ever. The other nodes still know that node.
-import { type Cluster, viewOf } from "../cluster.ts";
+import { type Cluster, listingProblem, viewOf } from "../cluster.ts";
 import { fieldsOf, type Server } from "../server.ts";
 
 export class Survivors {
@@ -45,7 +45,8 @@ export class Survivors {
   /** Like `Cluster.healthProblem`. */
   async healthProblem(): Promise<string | undefined> {
     let problem = await this.agreementProblem();
-    for (const shard of this.cluster.shards) problem ??= await this.cluster.replicationProblem(shard);
+    for (const shard of this.cluster.shards)
+      problem ??= (await this.cluster.replicationProblem(shard)) ?? listingProblem(shard);
     return problem;
   }
 }

@@ -1,6 +1,6 @@
 // Tracks which shards have been in sync since their last restart, failover or membership change: all replicas have
-// caught up, and the master has announced them.
-import type { Cluster, Shard } from "../cluster.ts";
+// caught up, and are on the in-sync list.
+import { type Cluster, listingProblem, type Shard } from "../cluster.ts";
 import type { Server } from "../server.ts";
 
 const CHECK_INTERVAL_MS = 150;
@@ -45,12 +45,7 @@ export class SyncMonitor {
         if (this.isInSync(shard)) continue;
         this.#syncedStates.delete(shard);
         if (shard.some(({ isRunning, process }) => !isRunning || process!.isPaused)) continue;
-        if (
-          shard.some(
-            (server) => !server.isMaster && server.directives["cluster-write-acks"] && !server.isAnnounced,
-          )
-        )
-          continue;
+        if (listingProblem(shard) !== undefined) continue;
         if ((await cluster.replicationProblem(shard)) === undefined) this.#syncedStates.set(shard, state);
       }
       await cluster.sim.sleep(CHECK_INTERVAL_MS);

@@ -17,7 +17,6 @@ import type { Pace } from "./pace.ts";
 import { documentKey, documentWrite, type KeyType } from "./search/indexes.ts";
 import { creatingAdditionOf, idsOf, parseSelection, plainAdditionOf, selectionOf } from "./series.ts";
 import { replacedMasters } from "./sync-monitor.ts";
-import { Terms } from "./terms.ts";
 
 const CLIENT_COUNT = 6;
 const CLIENT_TIMEOUT_MS = 1200;
@@ -76,7 +75,6 @@ export class Workload {
   #lastId = 0;
   #isStopped = false;
   #clients: Promise<void>[] = [];
-  readonly #terms: Terms;
 
   constructor(
     private readonly cluster: Cluster,
@@ -84,9 +82,7 @@ export class Workload {
     private readonly mayLackMemory: boolean,
     private readonly keyType: KeyType,
     private readonly pace: Pace,
-  ) {
-    this.#terms = new Terms(cluster);
-  }
+  ) {}
 
   #historiesInUse(): TagHistory[] {
     return this.histories.filter(({ usedFromMs }) => usedFromMs <= this.cluster.sim.nowMs);
@@ -219,12 +215,8 @@ export class Workload {
     write: Write,
     requests: Argument[][],
   ): Promise<void> {
-    const terms = this.#terms.current();
     const reply = await router.send(slot, requests, database);
     this.#record(write, requests, reply, router.lastConnection!);
-    // A reply of 0 or null means that the request has changed nothing.
-    if (write.outcome === "acknowledged" && write.result !== undefined && write.result !== 0)
-      this.#terms.onAcknowledged(terms, router.lastConnection!.host);
   }
 
   #record(write: Write, requests: Argument[][], reply: Plain, connection: Connection): void {
@@ -430,16 +422,11 @@ export class Workload {
     router: Router,
     { slot, database }: TagHistory,
     request: readonly Argument[],
-  ): Promise<{ reply: Plain; isFromReplacedMaster: boolean; isFromNewMaster: boolean }> {
+  ): Promise<{ reply: Plain; isFromReplacedMaster: boolean }> {
     const replaced = replacedMasters(this.cluster);
-    const established = this.#terms.established();
     const reply = await router.send(slot, [request], database);
     const { host } = router.lastConnection!;
-    return {
-      reply,
-      isFromReplacedMaster: replaced.some((master) => master.host === host),
-      isFromNewMaster: !this.#terms.isUnchanged(established, host),
-    };
+    return { reply, isFromReplacedMaster: replaced.some((master) => master.host === host) };
   }
 
   /** Reads from any server, so replicas are checked too. Most servers reply with a redirect. */

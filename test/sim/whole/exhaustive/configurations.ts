@@ -2,11 +2,12 @@
 import type { Directives } from "../server.ts";
 
 export const CONFIGURATIONS = {
-  always: { "cluster-write-acks": 1, appendonly: "yes", appendfsync: "always" },
-  everysec: { "cluster-write-acks": 1, appendonly: "yes", appendfsync: "everysec" },
-  memory: { "cluster-write-acks": 1 },
-  /** Asynchronous replication, without persistence. */
+  /** An AOF with `appendfsync always`, and replies that wait for the in-sync list. */
   default: {},
+  acks: { "cluster-write-acks": 1 },
+  everysec: { appendfsync: "everysec" },
+  memory: { save: "" },
+  async: { "async-replication": "yes", save: "" },
 } as const satisfies Record<string, Directives>;
 
 export type Configuration = keyof typeof CONFIGURATIONS;

@@ -13,9 +13,9 @@ const PROGRESS_EVERY = 1000;
 
 /** Returns the number of failures. */
 function repeatRun(job: Job): number {
-  const { failures } = runJob(job, (lines) => console.log(lines.join("\n")));
-  console.log(failures[0] ?? "the run passed");
-  return failures.length;
+  const { failure } = runJob(job, (lines) => console.log(lines.join("\n")));
+  console.log(failure ?? "the run passed");
+  return failure === undefined ? 0 : 1;
 }
 
 /** Returns the number of failures. */
@@ -25,11 +25,11 @@ async function runPart(pool: Pool, part: Part): Promise<number> {
   const status = (): string =>
     `${part.name}: ${runCount} runs in ${((performance.now() - startedAtMs) / 1000).toFixed(0)} s, ${failureCount} failed`;
   await pool.run(part, (outcome, queuedCount) => {
-    for (const failure of outcome.failures) console.log(failure);
-    failureCount += outcome.failures.length;
-    runCount += outcome.runCount;
-    if (runCount % PROGRESS_EVERY < outcome.runCount)
-      console.log(`${status()} so far, ${queuedCount} jobs queued`);
+    if (outcome.failure !== undefined) {
+      console.log(outcome.failure);
+      failureCount++;
+    }
+    if (++runCount % PROGRESS_EVERY === 0) console.log(`${status()} so far, ${queuedCount} jobs queued`);
   });
   console.log(status());
   return failureCount;
@@ -45,7 +45,7 @@ async function runSweeps({ selection, workerCount }: Options): Promise<number> {
   try {
     for (const part of parts) failureCount += await runPart(pool, part);
   } finally {
-    pool.stop();
+    await pool.stop();
   }
   console.log(failureCount === 0 ? "all runs passed" : `${failureCount} runs failed`);
   return failureCount;

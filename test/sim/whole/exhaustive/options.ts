@@ -2,7 +2,7 @@
 import { parseArgs } from "node:util";
 import { pickSeed } from "../../../support/random.ts";
 import { type Configuration, CONFIGURATIONS } from "./configurations.ts";
-import { type Event, EVENTS } from "./events.ts";
+import { type Event, EVENTS, type EventSet } from "./events.ts";
 import type { Job } from "./jobs.ts";
 import { type Operation, OPERATIONS } from "./operations.ts";
 import type { Selection } from "./plan.ts";
@@ -12,17 +12,18 @@ export const USAGE = `usage: bun run simulate exhaustive [options]
 
   --sweep NAME          sequences or steps (default: both)
   --configuration NAME  ${Object.keys(CONFIGURATIONS).join(", ")} (default: all that a sweep uses)
-  --depth N             greatest length of a sequence (default: 4 with always, otherwise 3)
+  --size N              nodes in the shard of the sequences: 1, 2 or 3 (default: each)
+  --events NAME         the events of the sequences: all or core (default: both, or all with --depth)
+  --depth N             every sequence of up to N events, with default settings unless --configuration is given
   --prefix EVENTS       only the sequences that begin with these events, such as freeze:n2,long
   --operation NAME      only the steps of this operation: ${Object.keys(OPERATIONS).join(", ")}
   --sample N            only N random runs of each sweep, configuration and operation
-  --isolate             form a new cluster for every sequence, which takes about twice as long
   --seed N              default: a fresh seed
   --workers N           default: 2
 
 These options repeat one run, and print its whole log:
 
-  --sequence EVENTS                    a slash separates sequences that run on the same cluster
+  --sequence EVENTS                    events.ts lists the events
   --operation NAME --fault KIND:STEP   KIND is ${STEP_FAULTS.join(", ")}; or --fault none`;
 
 export interface Options {
@@ -45,7 +46,7 @@ function integer(text: string, least = 0): number {
 }
 
 const eventsOf = (text: string): Event[] =>
-  text === "" ? [] : text.split(",").map((word) => oneOf(EVENTS, word));
+  text === "" ? [] : text.split(",").map((word) => oneOf(EVENTS.all, word));
 
 const optional = <T>(text: string | undefined, parse: (text: string) => T): T | undefined =>
   text === undefined ? undefined : parse(text);
@@ -55,6 +56,8 @@ export function parseOptions(args: string[]): Options {
   const names = [
     "sweep",
     "configuration",
+    "size",
+    "events",
     "depth",
     "prefix",
     "operation",
@@ -65,46 +68,38 @@ export function parseOptions(args: string[]): Options {
     "fault",
   ];
   const options = Object.fromEntries(names.map((name) => [name, { type: "string" } as const]));
-  const parsed = parseArgs({ args, options: { ...options, isolate: { type: "boolean" } } }).values;
-  const values = parsed as Readonly<Record<string, string | undefined>>;
+  const { values } = parseArgs({ args, options });
   const operation = optional(values["operation"], (text) =>
     oneOf(Object.keys(OPERATIONS) as Operation[], text),
   );
   const prefix = optional(values["prefix"], eventsOf);
-  const impliedSweep = operation === undefined ? prefix && "sequences" : "steps";
+  const namesSequences = ["prefix", "size", "events", "depth"].some((name) => name in values);
+  const impliedSweep = operation !== undefined ? "steps" : namesSequences ? "sequences" : undefined;
   const selection: Selection = {
     seed: optional(values["seed"], integer) ?? pickSeed(),
     sweep: optional(values["sweep"], (text) => oneOf(["sequences", "steps"], text)) ?? impliedSweep,
     configuration: optional(values["configuration"], (text) =>
       oneOf(Object.keys(CONFIGURATIONS) as Configuration[], text),
     ),
+    size: optional(values["size"], (text) => Number(oneOf(["1", "2", "3"], text))),
+    eventSet: optional(values["events"], (text) => oneOf(Object.keys(EVENTS) as EventSet[], text)),
     depth: optional(values["depth"], integer),
     sample: optional(values["sample"], (text) => integer(text, 1)),
     operation,
     prefix,
-    isolates: parsed.isolate,
   };
-  const single = singleJob(selection, values["sequence"]?.split("/").map(eventsOf), values["fault"]);
+  const single = singleJob(selection, optional(values["sequence"], eventsOf), values["fault"]);
   return { selection, workerCount: integer(values["workers"] ?? "2", 1), single };
 }
 
 function singleJob(
   selection: Selection,
-  sequences: Event[][] | undefined,
+  events: Event[] | undefined,
   fault: string | undefined,
 ): Job | undefined {
-  const { seed, configuration = "always", operation, depth } = selection;
-  if (sequences !== undefined) {
-    const events = sequences.at(-1)!;
-    return {
-      kind: "sequence",
-      seed,
-      configuration,
-      depth: depth ?? events.length,
-      events,
-      earlier: sequences.slice(0, -1),
-    };
-  }
+  const { seed, configuration = "default", size = 3, eventSet = "all", operation, depth } = selection;
+  if (events !== undefined)
+    return { kind: "sequence", seed, configuration, size, eventSet, depth: depth ?? events.length, events };
   if (fault === undefined) return undefined;
   if (operation === undefined) throw new Error("--fault needs --operation");
   const job = { kind: "step", seed, configuration, operation } as const;

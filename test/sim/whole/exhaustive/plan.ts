@@ -1,12 +1,31 @@
 // Chooses the jobs with which each sweep starts, and the jobs of a sample.
 import { Random } from "../../../support/random.ts";
 import type { Configuration } from "./configurations.ts";
-import type { Event } from "./events.ts";
+import type { Event, EventSet } from "./events.ts";
 import type { Job, Outcome, SequenceJob, StepJob } from "./jobs.ts";
 import { type Operation, OPERATIONS } from "./operations.ts";
+import type { SequenceRun } from "./sequence-run.ts";
 
-/** The configurations of the first sweep, each with its greatest length of a sequence. */
-const DEPTHS: Partial<Record<Configuration, number>> = { always: 4, everysec: 3, memory: 3 };
+interface Sweep extends SequenceRun {
+  /** The number of random sequences, all of the greatest length. Default: every sequence. */
+  readonly sample?: number;
+}
+
+const SEQUENCE_SWEEPS: readonly Sweep[] = [
+  { configuration: "default", size: 1, eventSet: "all", depth: 2 },
+  { configuration: "default", size: 2, eventSet: "all", depth: 2 },
+  { configuration: "default", size: 3, eventSet: "all", depth: 2 },
+  { configuration: "default", size: 2, eventSet: "core", depth: 3 },
+  { configuration: "default", size: 1, eventSet: "all", depth: 6, sample: 50 },
+  { configuration: "default", size: 2, eventSet: "all", depth: 6, sample: 100 },
+  { configuration: "default", size: 3, eventSet: "all", depth: 6, sample: 100 },
+  { configuration: "acks", size: 3, eventSet: "core", depth: 2 },
+  { configuration: "acks", size: 3, eventSet: "all", depth: 5, sample: 50 },
+  { configuration: "everysec", size: 2, eventSet: "core", depth: 2 },
+  { configuration: "everysec", size: 2, eventSet: "all", depth: 5, sample: 50 },
+  { configuration: "memory", size: 2, eventSet: "core", depth: 2 },
+  { configuration: "memory", size: 3, eventSet: "all", depth: 5, sample: 50 },
+];
 
 /** Narrows the sweeps. By default, everything runs. */
 export interface Selection {
@@ -14,13 +33,14 @@ export interface Selection {
   readonly sweep?: "sequences" | "steps" | undefined;
   readonly configuration?: Configuration | undefined;
   readonly operation?: Operation | undefined;
+  readonly size?: number | undefined;
+  readonly eventSet?: EventSet | undefined;
+  /** Replaces the listed sweeps by one for each size of shard, with this greatest length of a sequence. */
   readonly depth?: number | undefined;
   /** The events with which every sequence begins. */
   readonly prefix?: readonly Event[] | undefined;
   /** The number of random runs in each part. */
   readonly sample?: number | undefined;
-  /** True to form a new cluster for every sequence. */
-  readonly isolates?: boolean | undefined;
 }
 
 /** One sweep in one configuration, and for the second sweep with one operation. */
@@ -38,17 +58,34 @@ export function planParts(selection: Selection): Part[] {
   ];
 }
 
+function sequenceSweeps({ configuration, size, eventSet, depth }: Selection): Sweep[] {
+  if (depth === undefined)
+    return SEQUENCE_SWEEPS.filter(
+      (sweep) =>
+        sweep.configuration === (configuration ?? sweep.configuration) &&
+        sweep.size === (size ?? sweep.size) &&
+        sweep.eventSet === (eventSet ?? sweep.eventSet),
+    );
+  return (size === undefined ? [1, 2, 3] : [size])
+    .filter((each) => each > 1 || configuration !== "acks")
+    .map((each) => ({
+      configuration: configuration ?? "default",
+      size: each,
+      eventSet: eventSet ?? "all",
+      depth,
+    }));
+}
+
 function sequenceParts(selection: Selection): Part[] {
-  const { seed, sample, isolates = false, prefix: events = [] } = selection;
-  const configurations = (Object.keys(DEPTHS) as Configuration[]).filter(
-    (name) => name === (selection.configuration ?? name),
-  );
-  return configurations.map((configuration) => {
-    const depth = selection.depth ?? DEPTHS[configuration]!;
-    const root: SequenceJob = { kind: "sequence", seed, configuration, depth, events, isolates };
+  const { seed, prefix: events = [] } = selection;
+  return sequenceSweeps(selection).map((sweep) => {
+    const { configuration, size, eventSet, depth } = sweep;
+    const sample = selection.sample ?? sweep.sample;
+    const root: SequenceJob = { kind: "sequence", seed, configuration, size, eventSet, depth, events };
     const randomJob = (_: unknown, index: number): Job => ({ ...root, seed: seed + index, isRandom: true });
+    const sequences = sample === undefined ? `sequences of up to ${depth}` : `random sequences of ${depth}`;
     return {
-      name: `sequences of up to ${depth} events, ${configuration}`,
+      name: `${sequences} events (${eventSet}), shard of ${size}, ${configuration}`,
       jobs: sample === undefined ? [root] : Array.from({ length: sample }, randomJob),
       follow: ({ next }) => next,
     };

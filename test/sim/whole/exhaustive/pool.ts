@@ -24,8 +24,9 @@ class Worker {
     return outcome;
   }
 
-  stop(): void {
+  async stop(): Promise<void> {
     this.#child.kill();
+    await this.#child.exited;
   }
 }
 
@@ -56,7 +57,7 @@ export class Pool {
     }
   }
 
-  stop(): void {
-    for (const worker of this.#workers) worker.stop();
+  async stop(): Promise<void> {
+    await Promise.all(this.#workers.map((worker) => worker.stop()));
   }
 }

@@ -1,7 +1,7 @@
 // A seeded sample of both sweeps. `bun run simulate exhaustive` runs them completely.
 import { expect, test } from "bun:test";
 import { pickSeed } from "../../../support/random.ts";
-import { repetitions, variants } from "../../../support/repetitions.ts";
+import { repetitions } from "../../../support/repetitions.ts";
 import { TEST_TIMEOUT_MS } from "../../../support/timeouts.ts";
 import type { Job } from "./jobs.ts";
 import { type Part, planParts } from "./plan.ts";
@@ -15,17 +15,18 @@ function runPart(part: Part): { runCount: number; failures: string[] } {
   for (const job of queue) {
     const outcome = runJob(job);
     queue.push(...part.follow(outcome));
-    total.runCount += outcome.runCount;
-    total.failures.push(...outcome.failures);
+    total.runCount++;
+    if (outcome.failure !== undefined) total.failures.push(outcome.failure);
   }
   return total;
 }
 
-for (const [sweep, sample] of [
-  ["sequences", repetitions(2, 100)],
-  ["steps", repetitions(1, 25)],
-] as const)
-  for (const part of planParts({ seed, sweep, sample }))
+const sample = repetitions(1, 25);
+const parts = planParts({ seed, sample });
+
+// Outside a soak, the seed selects every second part.
+for (const [index, part] of parts.entries())
+  if (repetitions(index % 2 === seed % 2, true))
     test(
       `a sample of the ${part.name}`,
       () => {
@@ -37,13 +38,11 @@ for (const [sweep, sample] of [
     );
 
 test(
-  "the sweep of depth 1 runs the empty sequence and each first event once, with or without batches",
+  "the sweep of depth 1 runs the empty sequence and each first event once",
   () => {
-    for (const isolates of variants([false, true], 0)) {
-      const [part] = planParts({ seed, sweep: "sequences", configuration: "always", depth: 1, isolates });
-      // Four faults of the master, four of one replica, a dropped link and a planned failover.
-      expect(runPart(part!)).toEqual({ runCount: 11, failures: [] });
-    }
+    const [part] = planParts({ seed, sweep: "sequences", size: 3, eventSet: "core", depth: 1 });
+    // Three faults of the master, three of one replica, and a planned failover.
+    expect(runPart(part!)).toEqual({ runCount: 8, failures: [] });
   },
   TEST_TIMEOUT_MS,
 );
@@ -54,7 +53,7 @@ test(
     const fault = { kind: "kill", step: 10 } as const;
     const logs: (readonly string[])[] = [];
     for (let i = 0; i < 2; i++)
-      runJob({ kind: "step", seed, configuration: "always", operation: "failover", fault }, (lines) =>
+      runJob({ kind: "step", seed, configuration: "default", operation: "failover", fault }, (lines) =>
         logs.push(lines),
       );
     expect(logs[0]!.some((line) => line.includes("* fault: kill of"))).toBe(true);

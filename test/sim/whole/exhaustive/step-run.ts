@@ -1,21 +1,20 @@
 // One run of the second sweep: an operation, with one fault before one of its steps.
 //
 // A step is an fsync, or a write to a socket that leads to another node. The steps are numbered from the start of the
-// operation until the new owner has acknowledged a write and all nodes follow it. A run without a fault lists them.
+// operation until the slot's owner has acknowledged a write and all nodes follow it. A run without a fault lists them.
 // A run with the same seed is identical up to its fault, so a number means the same step in both.
 import { nameOf, type Simulation } from "../../io/simulation.ts";
 import { PORT } from "../connection.ts";
 import { newestClaimant } from "../judge/observations.ts";
 import type { Server } from "../server.ts";
 import type { Configuration } from "./configurations.ts";
+import { finish } from "./finish.ts";
 import { JudgedCluster, LONG_WAIT_MS, SLOT } from "./judged-cluster.ts";
 import { type Operation, OPERATIONS } from "./operations.ts";
 
 export const STEP_FAULTS = ["stall", "kill", "power"] as const;
 export type StepFault = (typeof STEP_FAULTS)[number];
 
-/** A stall lasts this much longer than the progress bound, and so longer than every timeout of an operation. */
-const STALL_MARGIN_MS = 1000;
 const OPERATION_MS = 30_000;
 
 export interface Step {
@@ -40,17 +39,16 @@ export async function runOperation(
 ): Promise<void> {
   const { configuration, fault } = run;
   const operation = OPERATIONS[run.operation];
-  const judged = await JudgedCluster.start(sim, configuration, operation.shardSizes, problems);
-  const { cluster, judge } = judged;
+  const judged = await JudgedCluster.start(sim, configuration, operation.layout, problems);
+  const { cluster, judge, stallMs } = judged;
   const { probe } = judge;
-  const stallMs = judge.progress.boundMs + STALL_MARGIN_MS;
   let isCounting = true;
 
   const onStep = (what: string): void => {
     const server = cluster.servers.find(({ process }) => process === sim.scheduler.current);
     if (!isCounting || server?.isRunning !== true) return;
     // Asynchronous replication may lose what a failing master has acknowledged.
-    const isExempt = configuration === "default" && probe.hasSentTo(server.process!);
+    const isExempt = configuration === "async" && probe.hasSentTo(server.process!);
     // A power cut matters most where it discards unsynced data.
     const faults = STEP_FAULTS.filter((kind) => !isExempt && (kind !== "power" || what === "an fsync"));
     steps.push({ words: `${server.name} before ${what}`, faults });
@@ -71,18 +69,22 @@ export async function runOperation(
   probe.send();
   void operation.begin(cluster.shards);
   const first = cluster.servers[0]!;
-  const hasMoved = (): boolean => (newestClaimant(cluster, SLOT) ?? first) !== first;
-  const hasConverged = (): boolean =>
-    probe.newestAcked!.server !== first && judged.convergenceProblem() === undefined;
+  const sentBefore = probe.writes.length;
+  const isFinalOwner = (server: Server): boolean => !operation.movesSlot || server !== first;
+  const hasMoved = (): boolean => isFinalOwner(newestClaimant(cluster, SLOT) ?? first);
+  const hasConverged = (): boolean => {
+    const { number, server } = probe.newestAcked!;
+    return number > sentBefore && isFinalOwner(server) && judged.convergenceProblem() === undefined;
+  };
   await sim.until("the slot has a new owner", () => !isCounting || hasMoved(), OPERATION_MS, 5);
   // The delay leaves time for the steps that follow a promotion, before the probe makes the new master exempt.
   await sim.sleep(20);
   probe.send();
-  await sim.until("all nodes follow the new owner", () => !isCounting || hasConverged(), OPERATION_MS, 5);
+  await sim.until("all nodes follow the owner", () => !isCounting || hasConverged(), OPERATION_MS, 5);
   if (fault !== undefined && isCounting) throw new Error(`the operation has only ${steps.length} steps`);
   isCounting = false;
   if (fault !== undefined) await sim.sleep(fault.kind === "stall" ? stallMs : LONG_WAIT_MS);
-  await judged.finish();
+  await finish(judged);
 }
 
 /** Runs inside a system call of the server's process. */

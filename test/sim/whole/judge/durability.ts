@@ -1,70 +1,97 @@
 // Decides from the state of processes and disks which acknowledged writes must survive.
 //
-// A write is excused only if the end of a process destroyed its last copy. A copy is the key in a running process,
-// even a frozen or unreachable one, or on the disk of a node with `appendfsync always`. A copy that a node discards
-// by itself, for example in a full sync, excuses nothing.
+// A write is excused only if a fault has destroyed its last copy. A copy is the key in a running process, even a frozen
+// or unreachable one, or in the AOF of a node with `appendfsync always`. A copy that a node discards by itself, for
+// example in a full sync, excuses nothing.
+//
+// Only the copies of current nodes count. A node is current if it had the newest acknowledged write when the client got
+// the reply, and is not a replica with `cluster-replica-no-failover`. A master that has continued without a replica
+// does not wait for that replica after a restart, and cannot know that its own disk has lost writes.
+import type { DiskImage } from "../../io/disk.ts";
 import type { Cluster } from "../cluster.ts";
 import type { Server } from "../server.ts";
 import {
   claims,
   hasKey,
   hasKeyAnywhere,
-  hasKeyOnDisk,
+  hasKeyInAof,
+  isBarred,
   newestClaimant,
   requiredAcksOf,
   syncsEveryWrite,
 } from "./observations.ts";
 import type { Probe, Write } from "./probe.ts";
 
-export class Durability {
-  /** Writes whose last copy ended with a process. */
-  readonly #destroyed = new Set<Write>();
-  /** Writes that too few processes had when they were acknowledged. */
-  readonly #premature = new Set<Write>();
-  /** For each unacknowledged write, the number of processes that had it when they ended. */
-  readonly #endedCopies = new Map<Write, number>();
+const NO_FILES: DiskImage = new Map();
 
-  /** @param excusesLosses false if every acknowledged write must survive, whichever processes end */
+/** Returns the files on which a server's writes survive a power failure. */
+const durableFilesOf = (server: Server): DiskImage =>
+  syncsEveryWrite(server) ? server.volume.image() : NO_FILES;
+
+export class Durability {
+  /** Writes whose last copy a fault has destroyed. */
+  readonly #destroyed = new Set<Write>();
+  /** Writes that too few nodes had when they were acknowledged. */
+  readonly #premature = new Set<Write>();
+  /** For each unacknowledged write, the number of copies that faults have destroyed. */
+  readonly #endedCopies = new Map<Write, number>();
+  #current: readonly Server[];
+
+  /** @param excusesLosses false if every acknowledged write must survive, whichever copies are destroyed */
   constructor(
     private readonly cluster: Cluster,
     private readonly probe: Probe,
     private readonly excusesLosses: boolean,
-  ) {}
-
-  /** A node with `appendfsync always` must have a write on disk before it replies, and no fault destroys a disk. */
-  #canExcuse(write: Write): boolean {
-    return this.excusesLosses && !syncsEveryWrite(write.server) && !this.#premature.has(write);
+  ) {
+    this.#current = cluster.servers;
   }
 
-  /** Without this check, a master that did not wait for its replicas would be excused by its own crash. */
   onAck(write: Write): void {
-    if (!this.#canExcuse(write)) return;
-    const running = this.cluster.servers.filter((server) => hasKeyAnywhere(server, write.key)).length;
-    if (running + (this.#endedCopies.get(write) ?? 0) <= requiredAcksOf(write.server))
+    const { key } = write;
+    const copies = this.cluster.servers.filter((server) =>
+      server.isRunning ? hasKeyAnywhere(server, key) : hasKeyInAof(durableFilesOf(server), key),
+    );
+    // Without this check, a master that did not wait for its replicas would be excused by its own crash.
+    if (copies.length + (this.#endedCopies.get(write) ?? 0) <= requiredAcksOf(write.server))
       this.#premature.add(write);
+    if (write.process.isAlive) this.#destroyed.delete(write);
+    if (write === this.probe.newestAcked)
+      this.#current = copies.filter((server) => server === write.server || !isBarred(server));
   }
 
-  /** Call just before a server's process ends. Covers unacknowledged writes too, whose reply may be in transit. */
+  /** Call just before a server's process ends. With `appendfsync always`, the disk must have every acknowledged write. */
   onExit(ending: Server): void {
+    if (!syncsEveryWrite(ending)) this.#onDestroyed(ending, (key) => hasKeyAnywhere(ending, key));
+  }
+
+  /** Call after a fault has changed the files of a stopped server. */
+  onDiskReplaced(server: Server, before: DiskImage): void {
+    if (syncsEveryWrite(server)) this.#onDestroyed(server, (key) => hasKeyInAof(before, key));
+  }
+
+  /** Covers unacknowledged writes too, whose reply may be in transit. */
+  #onDestroyed(victim: Server, hadKey: (key: Buffer) => boolean): void {
     // A shard that has given the slot away may keep its keys for a while, but nothing can bring them back.
     const servers = this.cluster.shards
-      .filter((shard) => shard.includes(ending) || shard.some((server) => claims(server, this.probe.slot)))
-      .flat();
-    const others = servers.filter((server) => server !== ending);
-    const disks = servers.filter(syncsEveryWrite);
+      .filter((shard) => shard.includes(victim) || shard.some((server) => claims(server, this.probe.slot)))
+      .flat()
+      .filter((server) => this.#current.includes(server) || claims(server, this.probe.slot));
+    const others = servers.filter((server) => server !== victim);
+    const disks = servers.map(durableFilesOf);
     for (const write of this.probe.writes) {
       const { key } = write;
-      if (!this.#canExcuse(write) || !hasKeyAnywhere(ending, key)) continue;
+      if (!hadKey(key)) continue;
       if (write.ackedAtMs === undefined)
         this.#endedCopies.set(write, (this.#endedCopies.get(write) ?? 0) + 1);
-      if (!others.some((server) => hasKey(server, key)) && !disks.some((server) => hasKeyOnDisk(server, key)))
+      if (!others.some((server) => hasKey(server, key)) && !disks.some((disk) => hasKeyInAof(disk, key)))
         this.#destroyed.add(write);
     }
   }
 
   /** The acknowledged writes that must survive. */
   get required(): Write[] {
-    const isExcused = (write: Write): boolean => this.#destroyed.has(write) && this.#canExcuse(write);
+    const isExcused = (write: Write): boolean =>
+      this.excusesLosses && this.#destroyed.has(write) && !this.#premature.has(write);
     return this.probe.writes.filter((write) => write.ackedAtMs !== undefined && !isExcused(write));
   }
 

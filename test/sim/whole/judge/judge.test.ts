@@ -2,29 +2,37 @@
 import { expect } from "bun:test";
 import type { Simulation } from "../../io/simulation.ts";
 import { Cluster } from "../cluster.ts";
-import type { Directives, Server } from "../server.ts";
+import { DEFAULT_FILES, type Directives, type Server } from "../server.ts";
 import { cut, scenario } from "../steps.ts";
 import { Judge } from "./judge.ts";
 
-const ALWAYS = { appendonly: "yes", appendfsync: "always" };
+const ACKS = { "cluster-write-acks": 1 };
 
-/** Starts three shards of three nodes, and a judge of the first shard that collects its reports. */
-async function startJudged(sim: Simulation, extra: Directives = {}) {
-  const directives = { "cluster-write-acks": 1, "repl-diskless-sync-delay": 0, ...extra };
-  const cluster = await Cluster.start(sim, { replicas: 2, directives });
+/** Starts three shards, and a judge of the first shard that collects its reports. The nodes have no files by default. */
+async function startJudged(sim: Simulation, extra: Directives = {}, replicas = 2) {
+  const directives = { "repl-diskless-sync-delay": 0, ...extra };
+  const cluster = await Cluster.start(sim, { replicas, directives });
   const problems: string[] = [];
   const judge = await Judge.start(cluster, 0, { onProblem: (problem) => problems.push(problem) });
   await sim.sleep(500);
   return { cluster, judge, problems, shard: cluster.shards[0] as [Server, Server, Server] };
 }
 
-scenario("a failover without a loss or a stall passes", async (sim) => {
-  const { judge, problems, shard } = await startJudged(sim);
-  shard[0].kill();
-  expect(await judge.awaitProgress()).toBe(true);
-  await judge.finish();
-  expect(problems).toEqual([]);
-});
+const FAULTS: Record<string, (cluster: Cluster, master: Server, replica: Server) => unknown> = {
+  "a dead master": (_, master) => master.kill(),
+  "a master with a hung disk": (_, master) => master.volume.hang(20_000),
+  "a frozen replica": (_cluster, _master, replica) => (replica.process!.isPaused = true),
+  "a cut link": ({ sim }, master, replica) => [cut(sim, [master], [replica]), cut(sim, [replica], [master])],
+};
+
+for (const [name, inject] of Object.entries(FAULTS))
+  scenario(`a shard of two nodes with ${name} must serve, and does`, async (sim) => {
+    const { cluster, judge, problems, shard } = await startJudged(sim, DEFAULT_FILES, 1);
+    inject(cluster, shard[0], shard[1]);
+    expect(await judge.awaitProgress()).toBe(true);
+    await judge.finish();
+    expect(problems).toEqual([]);
+  });
 
 scenario("an acknowledged write that the master lacks is reported", async (sim) => {
   const { judge, problems, shard } = await startJudged(sim);
@@ -54,50 +62,58 @@ scenario("a write that the nodes have discarded is not excused by their end", as
 });
 
 scenario("a write that is acknowledged without enough copies is not excused", async (sim) => {
-  const { judge, shard } = await startJudged(sim);
+  const { judge, shard } = await startJudged(sim, ACKS);
   // The judge reads the directives of the start, so this master seems to break its promise.
   await shard[0].must("CONFIG", "SET", "cluster-write-acks", 0);
   cut(sim, [shard[0]], shard.slice(1));
-  await sim.sleep(200);
+  await sim.sleep(2000);
   shard[0].kill();
   expect(judge.durability.required).toContain(judge.probe.newestAcked!);
 });
 
 scenario("no power failure excuses a write with appendfsync always", async (sim) => {
-  const { judge, shard } = await startJudged(sim, ALWAYS);
+  const { judge, shard } = await startJudged(sim, DEFAULT_FILES);
   const { required } = judge.durability;
   for (const server of shard) server.losePower();
   expect(required.length).toBeGreaterThan(5);
   expect(judge.durability.required).toEqual(required);
 });
 
-scenario("one disk with appendfsync always keeps a write required", async (sim) => {
-  const { cluster, judge, shard } = await startJudged(sim);
-  shard[2].kill();
-  shard[2].directives = { ...shard[2].directives, ...ALWAYS };
-  shard[2].start();
-  await cluster.untilHealthy();
-  await sim.sleep(1000);
-  for (const server of shard) server.kill();
-  expect(judge.durability.required).toContain(judge.probe.writes[3]!);
-});
-
-scenario("a shard that does not replace its dead master is reported", async (sim) => {
-  const { judge, problems, shard } = await startJudged(sim, {
-    "cluster-replica-no-failover": "yes",
-    "cluster-write-acks": 0,
-  });
+scenario("a damaged disk excuses only the writes that no disk has any more", async (sim) => {
+  const { judge, shard } = await startJudged(sim, DEFAULT_FILES, 1);
+  const { required } = judge.durability;
   shard[0].kill();
-  await sim.sleep(judge.progress.boundMs - 100);
-  expect(problems).toEqual([]);
-  await sim.sleep(400);
-  expect(problems).toEqual([expect.stringMatching(/^no progress: .* every node but n1 works/)]);
+  shard[1].replaceDisk();
+  expect(judge.durability.required).toEqual(required);
+  shard[0].truncateAof();
+  expect(judge.durability.required).toContain(required[0]!);
+  expect(judge.durability.required).not.toContain(required.at(-1)!);
 });
 
 scenario(
-  "progress is due with two working nodes, but not with one or in a partial partition",
+  "the disk of a replica without which the master has continued keeps no write required",
   async (sim) => {
-    const { cluster, judge, shard } = await startJudged(sim);
+    const { judge, shard } = await startJudged(sim, DEFAULT_FILES, 1);
+    shard[1].kill();
+    expect(await judge.awaitProgress()).toBe(true);
+    shard[0].replaceDisk();
+    expect(judge.durability.required).toEqual([]);
+  },
+);
+
+scenario("a shard that does not serve is reported after the bound", async (sim) => {
+  const { judge, problems, shard } = await startJudged(sim, {}, 1);
+  await shard[0].must("CONFIG", "SET", "min-replicas-to-write", 2);
+  await sim.sleep(judge.progress.boundMs - 100);
+  expect(problems).toEqual([]);
+  await sim.sleep(400);
+  expect(problems).toEqual([expect.stringMatching(/^no progress: .* every node works/)]);
+});
+
+scenario(
+  "no progress is due in a one-way partition, or with too few replicas for cluster-write-acks",
+  async (sim) => {
+    const { cluster, judge, shard } = await startJudged(sim, ACKS);
     const others = cluster.servers.filter((server) => server !== shard[0]);
     cut(sim, [shard[0]], others);
     expect(judge.progress.isDue).toBe(false);
@@ -108,18 +124,21 @@ scenario(
   },
 );
 
-scenario("a restarted node without a durable disk counts only after it has caught up", async (sim) => {
-  const { cluster, judge, shard } = await startJudged(sim);
-  const isDueWithout = ({ process }: Server): boolean => {
-    process!.isPaused = true;
-    const { isDue } = judge.progress;
-    process!.isPaused = false;
-    return isDue;
+scenario("a restarted master must serve without its replica only if it had continued alone", async (sim) => {
+  const { judge, shard } = await startJudged(sim, DEFAULT_FILES, 1);
+  const [master, replica] = shard;
+  const servesAfterRestart = async (server: Server): Promise<boolean> => {
+    server.kill();
+    server.start();
+    await sim.sleep(100);
+    return judge.awaitProgress();
   };
-  shard[1].kill();
-  shard[1].start();
-  expect([isDueWithout(shard[0]), isDueWithout(shard[2]), judge.progress.isDue]).toEqual([false, true, true]);
-  await cluster.untilHealthy();
-  await sim.sleep(500);
-  expect(isDueWithout(shard[0])).toBe(true);
+  replica.process!.isPaused = true;
+  expect(await servesAfterRestart(master)).toBe(false);
+  replica.process!.isPaused = false;
+  expect(await judge.awaitProgress()).toBe(true);
+  const [winner, other] = shard.toSorted((a, b) => Number(b.isMaster) - Number(a.isMaster));
+  other!.kill();
+  expect(await judge.awaitProgress()).toBe(true);
+  expect(await servesAfterRestart(winner!)).toBe(true);
 });

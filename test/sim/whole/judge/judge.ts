@@ -8,14 +8,13 @@
 import type { Cluster } from "../cluster.ts";
 import type { Server } from "../server.ts";
 import { Durability } from "./durability.ts";
-import { Health } from "./health.ts";
 import { Probe } from "./probe.ts";
 import { Progress } from "./progress.ts";
 
 export interface JudgeOptions {
   /** Time between two writes of the probe. Default: 50. */
   readonly intervalMs?: number;
-  /** False if every acknowledged write must survive, whichever processes end. Default: true. */
+  /** False if every acknowledged write must survive, whichever copies are destroyed. Default: true. */
   readonly excusesLosses?: boolean;
   /** Called with each stall or loss. Default: fails the simulation. */
   readonly onProblem?: (problem: string) => void;
@@ -27,7 +26,6 @@ export class Judge {
   readonly probe: Probe;
   readonly durability: Durability;
   readonly progress: Progress;
-  readonly #health: Health;
   readonly #watched = new Set<Server>();
   #stallCount = 0;
   #isStopped = false;
@@ -38,12 +36,10 @@ export class Judge {
     private readonly options: JudgeOptions,
   ) {
     this.probe = new Probe(cluster, slot);
-    this.#health = new Health(cluster, this.probe);
     this.durability = new Durability(cluster, this.probe, options.excusesLosses ?? true);
-    this.progress = new Progress(cluster, this.probe, this.#health);
+    this.progress = new Progress(cluster, this.probe);
     this.probe.onAck = (write) => {
       this.durability.onAck(write);
-      this.#health.onAck(write);
       this.progress.onAck(write.server);
     };
     cluster.sim.cleanups.unshift(() => this.stop());
@@ -66,21 +62,23 @@ export class Judge {
     const { sim } = this.cluster;
     const { intervalMs = 50 } = this.options;
     while (!this.#isStopped) {
-      for (const server of this.cluster.servers) this.#watch(server);
+      for (const server of this.cluster.servers) this.watch(server);
       if (sim.nowMs - (this.probe.newestAcked?.ackedAtMs ?? 0) > intervalMs) this.#checkProgress();
       this.probe.send();
       await sim.sleep(intervalMs);
     }
   }
 
-  #watch(server: Server): void {
+  /** Call for a server that joins, if a fault may strike it before the probe's next write. */
+  watch(server: Server): void {
     if (this.#watched.has(server)) return;
     this.#watched.add(server);
     server.exitListeners.add(() => {
       if (this.#isStopped) return;
       this.durability.onExit(server);
-      this.progress.onExit(server);
+      this.progress.observe();
     });
+    server.diskListeners.add((before) => this.durability.onDiskReplaced(server, before));
   }
 
   #checkProgress(): void {

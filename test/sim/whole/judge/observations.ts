@@ -1,8 +1,10 @@
-// Everything that the judge reads from a node without RESP: its keys, role, slots and configEpoch. The judge must
-// not read the failover protocol's own state, or it would share the protocol's mistakes.
+// Everything that the judge reads from a node: its keys, files, directives, role, slots and configEpoch. The judge
+// must not read the failover protocol's own state, or it would share the protocol's mistakes. Only progress.ts also
+// reads what INFO shows to users.
 import { EXPORTED_DATABASE, IMPORTING_DATABASE } from "../../../../assembly/abi.ts";
+import type { DiskImage } from "../../io/disk.ts";
 import type { Cluster } from "../cluster.ts";
-import type { Server } from "../server.ts";
+import type { Directives, Server } from "../server.ts";
 
 /** True if the server is running and has the key in database 0. */
 export const hasKey = ({ node }: Server, key: Buffer): boolean => node?.keys.isStored(0, key) === true;
@@ -11,14 +13,29 @@ export const hasKey = ({ node }: Server, key: Buffer): boolean => node?.keys.isS
 export const hasKeyAnywhere = ({ node }: Server, key: Buffer): boolean =>
   [0, IMPORTING_DATABASE, EXPORTED_DATABASE].some((database) => node?.keys.isStored(database, key));
 
-/** True if a file contains the key's name. An RDB file does not compress a name of up to 20 bytes. */
-export const hasKeyOnDisk = ({ volume }: Server, key: Buffer): boolean =>
-  volume.list().some((path) => volume.read(path)!.includes(key));
+/** True if a file of the AOF contains the key's name. An RDB file does not compress a name of up to 20 bytes. */
+export const hasKeyInAof = (image: DiskImage, key: Buffer): boolean =>
+  image.entries().some(([path, content]) => /\.(base|incr)\.(rdb|aof)(\.journal)?$/.test(path) && content.includes(key));
 
-export const syncsEveryWrite = ({ directives }: Server): boolean =>
-  directives["appendonly"] === "yes" && directives["appendfsync"] === "always";
+/** A server, or the configuration of several. */
+interface Configured {
+  readonly directives: Directives;
+}
 
-export const requiredAcksOf = ({ directives }: Server): number =>
+export const hasAof = ({ directives }: Configured): boolean =>
+  (directives["appendonly"] ?? (directives["save"] === "" ? "no" : "yes")) === "yes";
+
+export const syncsEveryWrite = (configured: Configured): boolean =>
+  hasAof(configured) && (configured.directives["appendfsync"] ?? "always") === "always";
+
+export const isAsynchronous = ({ directives }: Configured): boolean =>
+  directives["async-replication"] === "yes";
+
+/** True if the server may not be elected. */
+export const isBarred = ({ directives }: Configured): boolean =>
+  directives["cluster-replica-no-failover"] === "yes";
+
+export const requiredAcksOf = ({ directives }: Configured): number =>
   Number(directives["cluster-write-acks"] ?? 0);
 
 /** Returns a master's configEpoch. Returns 0 for a node that is down, and for a replica, whose own epoch is obsolete. */

@@ -1,4 +1,4 @@
-// Finds the nodes that no fault affects, from the state of the simulated processes, disks and network.
+// Finds the nodes and links that no fault affects, from the state of the simulated processes, disks and network.
 import type { Cluster } from "../cluster.ts";
 import type { Server } from "../server.ts";
 
@@ -7,36 +7,69 @@ const STALL_MS = 200;
 /** A disk, an event loop or a route that adds more than this is faulty, but its node is not silent. */
 const SLOW_MS = 50;
 
-/** True if the process is running, and is neither frozen nor blocked. */
-function isActive({ isRunning, process }: Server, nowMs: number): boolean {
-  return isRunning && !process!.isPaused && process!.localMs - nowMs < STALL_MS;
-}
-
 function isImpaired({ volume, process }: Server): boolean {
   const hasBadDisk = volume.failsFsync || volume.capacityBytes < Infinity || volume.fsyncMs > SLOW_MS;
   return hasBadDisk || process!.lagMs > SLOW_MS;
 }
 
-/**
- * Returns the largest group of active nodes that all reach each other and are reachable by clients. Every other node
- * is then dead, frozen or completely cut off from the group. Returns no nodes during a partial fault, such as a
- * one-way partition, a silent connection or a full disk, because failure detection need not resolve such a fault.
- */
-export function workingGroup({ sim, servers }: Cluster): Server[] {
-  const { network, nowMs, driver } = sim;
-  const routes = (a: string, b: string) => [network.route(a, b), network.route(b, a)];
-  const isOpen = (a: string, b: string): boolean =>
-    a === b || routes(a, b).every((route) => !route.isCut && route.extraDelayMs <= SLOW_MS);
-  const active = servers.filter((server) => isActive(server, nowMs));
-  const groups = active.map((a) => active.filter((b) => isOpen(a.host, b.host)));
-  const group = groups.reduce((largest, next) => (next.length > largest.length ? next : largest), []);
-  const isClean = (a: Server, b: Server): boolean =>
-    group.includes(b) ? isOpen(a.host, b.host) : routes(a.host, b.host).every((route) => route.isCut);
-  for (const a of group)
-    if (isImpaired(a) || !isOpen(a.host, driver.host) || !active.every((b) => isClean(a, b))) return [];
-  const processes = new Set([driver, ...group.map(({ process }) => process)]);
-  for (const { process, peer, isSilenced, extraDelayMs } of network.sockets)
-    if ((isSilenced || extraDelayMs > SLOW_MS) && processes.has(process) && processes.has(peer.process))
-      return [];
-  return group;
+/** The faults of a cluster at one instant. */
+export class Reachability {
+  /** The servers whose process is running, and is neither frozen nor blocked. */
+  readonly active: readonly Server[];
+  /** The active servers whose disk does not hang. */
+  readonly working: readonly Server[];
+
+  constructor(private readonly cluster: Cluster) {
+    const { nowMs } = cluster.sim;
+    this.active = cluster.servers.filter(
+      ({ isRunning, process }) => isRunning && !process!.isPaused && process!.localMs - nowMs < STALL_MS,
+    );
+    this.working = this.active.filter(({ volume }) => volume.hangsForMs === 0);
+  }
+
+  /**
+   * True during a fault that failure detection need not resolve: a one-way partition, a silent connection, a slow route
+   * or process, or a slow, full or failing disk.
+   */
+  get hasPartialFault(): boolean {
+    const { network, driver } = this.cluster.sim;
+    const processes = [driver, ...this.active.map(({ process }) => process!)];
+    const isFaulty = (from: string, to: string): boolean => {
+      const { isCut, extraDelayMs } = network.route(from, to);
+      return extraDelayMs > SLOW_MS || (isCut && (from === driver.host || !network.route(to, from).isCut));
+    };
+    const isSilent = [...network.sockets].some(
+      ({ process, peer, isSilenced, extraDelayMs }) =>
+        (isSilenced || extraDelayMs > SLOW_MS) &&
+        processes.includes(process) &&
+        processes.includes(peer.process),
+    );
+    const hasFaultyRoute = processes.some((a) => processes.some((b) => a !== b && isFaulty(a.host, b.host)));
+    return isSilent || hasFaultyRoute || this.active.some(isImpaired);
+  }
+
+  /** True if both servers are active, and the link between them is not cut. */
+  connects(a: Server, b: Server): boolean {
+    const isOpen = a === b || !this.cluster.sim.network.route(a.host, b.host).isCut;
+    return isOpen && this.active.includes(a) && this.active.includes(b);
+  }
+
+  /** Changes whenever a process starts or stops working, or a link is cut or healed. */
+  get fingerprint(): string {
+    const linksOf = (a: Server): string => this.active.map((b) => Number(this.connects(a, b))).join("");
+    return this.working.map((server) => `${server.name}.${server.starts}:${linksOf(server)}`).join();
+  }
+
+  /** Describes the faults. */
+  get words(): string {
+    const { working } = this;
+    const missing = this.cluster.servers
+      .filter((server) => !working.includes(server))
+      .map(({ name }) => name);
+    const cuts = working.flatMap((a, i) =>
+      working.slice(i).flatMap((b) => (this.connects(a, b) ? [] : `${a.name}-${b.name}`)),
+    );
+    const nodes = missing.length === 0 ? "every node works" : `every node but ${missing.join(" and ")} works`;
+    return cuts.length === 0 ? nodes : `${nodes}, with the links ${cuts.join(", ")} cut`;
+  }
 }
