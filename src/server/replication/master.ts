@@ -331,6 +331,7 @@ export class ReplicationMaster {
       link.phase = "online";
       this.parts.log.notice(`Synchronization with replica ${link.ip}:${link.port} succeeded`);
       this.#pump(link);
+      this.acks.refresh();
     }
     this.acks.acknowledged(link);
     this.progressed.emit();
