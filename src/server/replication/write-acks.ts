@@ -296,8 +296,8 @@ export class WriteAcks implements ReplyCondition {
     else lacksAcksSinceMs.value = undefined;
     const isOverdue = steadyMs() - (lacksAcksSinceMs.value ?? Infinity) > view.options.nodeTimeoutMs;
     const hadTimedOut = areKeysUnavailable.value;
-    if (!hadTimedOut && !isOverdue) return;
-    areKeysUnavailable.value = !this.#isAllAcknowledged();
+    if (!hadTimedOut && !this.#hasTooFewReplicas) return;
+    areKeysUnavailable.value = !this.#isAllAcknowledged() && (hadTimedOut || isOverdue);
     if (areKeysUnavailable.value && !hadTimedOut)
       this.#abandon("the in-sync replicas did not acknowledge the data that this client wrote or read");
   }
