@@ -143,7 +143,7 @@ scenario("a replica is not promoted if its new master stalls before the first fu
   lost.kill();
   await whilePaused(master, async () => {
     await moved.must("CLUSTER", "REPLICATE", master.id);
-    await untilLogged(sim, moved, "unable to failover: Disconnected from master for longer than allowed");
+    await untilLogged(sim, moved, "unable to failover: this replica is not in the in-sync list");
     expect(moved.isMaster).toBe(false);
   });
   // After its full sync, the replica may still be promoted, because the other nodes may not know yet that the

@@ -1,6 +1,6 @@
 // A master that restarts before it is replaced compares its files with the right nodes, and does not overrate them.
 import { expect } from "bun:test";
-import { SetWriter, withAcks } from "./support/set-writer.ts";
+import { SetWriter } from "./support/set-writer.ts";
 import {
   bedScenario,
   DURABLE,
@@ -13,10 +13,10 @@ import {
 /** The bound of docs/operators/acknowledged-writes.md. */
 const PROGRESS_MS = 4 * NODE_TIMEOUT_MS + 10_000;
 
-function layoutWith(replicas: number[], directives: Layout["directives"]): Layout {
-  const layout = withAcks(1, replicas);
-  return { ...layout, directives: { ...layout.directives, "repl-diskless-sync-delay": 0, ...directives } };
-}
+const layoutWith = (replicas: number[], directives: Layout["directives"]): Layout => ({
+  replicas,
+  directives: { "repl-diskless-sync-delay": 0, ...directives },
+});
 
 /** Crashes m0, whose snapshot lacks the last writes and has many keys that are about to expire. */
 async function crashAfterSnapshot(bed: Testbed): Promise<SetWriter> {
@@ -58,7 +58,7 @@ bedScenario(
     bed.restart("m0");
     await bed.sim.sleep(20);
     await bed.must("m0", "SAVE");
-    expect(bed.state("m0").recovery).toBeDefined();
+    expect(bed.state("m0").status.kind).toBe("recovering");
     bed.kill("m0");
     bed.restart("m0");
     for (const name of ["r0a", "r0b"]) bed.resume(name);
@@ -68,7 +68,7 @@ bedScenario(
 );
 
 bedScenario(
-  "a lost replica of a forgotten master does not count as a second missing node",
+  "a restarted master does not wait for the lost replica of a forgotten master",
   layoutWith([2, 2, 0], DURABLE),
   async (bed) => {
     const writer = await SetWriter.start(bed, 0, 300);
@@ -112,8 +112,8 @@ for (const [predecessor, sibling] of [
   );
 
 bedScenario(
-  "a replica does not count while its master knows it as part of another shard",
-  { ...layoutWith([0, 0, 0], {}), spares: 2 },
+  "a replica does not count for cluster-write-acks while its master knows it as part of another shard",
+  { ...layoutWith([0, 0, 0], { "cluster-write-acks": 1 }), spares: 2 },
   async (bed) => {
     await bed.must("s1", "CLUSTER REPLICATE $s0");
     await bed.sim.sleep(2 * NODE_TIMEOUT_MS);
@@ -152,7 +152,8 @@ bedScenario(
     await bed.fill("m0", 0, 10);
     await bed.untilSynced("r0a", PROGRESS_MS);
     bed.stallReplication("r0a");
-    await bed.must("m0", `SET {b}lag ${"x".repeat(2000)}`);
+    void bed.server("m0").connect().call("SET", "{b}lag", "x".repeat(2000)); // waits for r0a
+    await bed.sim.sleep(10);
     await bed.must("r0a", "CLUSTER FAILOVER");
     await bed.sim.sleep(200);
     await bed.must("r0a", "CLUSTER FAILOVER FORCE");
@@ -167,7 +168,7 @@ bedScenario(
 );
 
 bedScenario(
-  "a new replica that has never synced does not count as a second missing node",
+  "a restarted master does not wait for a paused replica, or yield to one that has never synced",
   { ...layoutWith([2, 0, 0], DURABLE), spares: 1 },
   async (bed) => {
     const writer = await SetWriter.start(bed, 0, 300);

@@ -137,7 +137,7 @@ for (const acks of [0, 1]) {
     );
 }
 
-bedScenario("a replica and a master resume after a load of many steps", layout(1), (bed) =>
+bedScenario("a replica and a master resume after a load of many steps", layout(0), (bed) =>
   expectNoFullSync(bed, async () => {
     for (let i = 0; i < 30; i++) await bed.server("m0").must("SET", keyIn(0, i), "x".repeat(30_000));
     for (const server of [bed.server("r0a"), bed.server("m0")]) {
@@ -186,23 +186,34 @@ bedScenario("a promoted replica counts repl-backlog-ttl from its promotion", lay
   expect(await bed.server("r0a").info("stats")).toMatchObject({ sync_full: "0", sync_partial_ok: "1" });
 });
 
-for (const replicas of [1, 2])
-  bedScenario(`a failover with ${replicas} replicas rejects no write`, layout(1, replicas), async (bed) => {
-    const { pauseMs, errors } = await measure(bed, () => failOver(bed, "r0a"));
-    expect([...new Set(errors)]).toEqual([]);
-    expect(pauseMs).toBeLessThan(MAX_PAUSE_MS);
-  });
+for (const acks of [0, 1]) {
+  for (const replicas of [1, 2])
+    bedScenario(
+      `cluster-write-acks ${acks}: a failover with ${replicas} replicas rejects no write`,
+      layout(acks, replicas),
+      async (bed) => {
+        const { pauseMs, errors } = await measure(bed, () => failOver(bed, "r0a"));
+        expect([...new Set(errors)]).toEqual([]);
+        expect(pauseMs).toBeLessThan(MAX_PAUSE_MS);
+      },
+    );
 
-bedScenario("a rolling restart pauses writes only briefly", layout(1), async (bed) => {
-  const { pauseMs, errors } = await measure(bed, () => restartInTurn(bed));
-  expect(errors.filter((error) => error.startsWith("-NOREPLICAS"))).toEqual([]);
-  expect(pauseMs).toBeLessThan(MAX_PAUSE_MS);
-});
+  bedScenario(
+    `cluster-write-acks ${acks}: a rolling restart pauses writes only briefly`,
+    layout(acks),
+    async (bed) => {
+      const { pauseMs, errors } = await measure(bed, () => restartInTurn(bed));
+      expect(errors.filter((error) => error.startsWith("-NOREPLICAS"))).toEqual([]);
+      expect(pauseMs).toBeLessThan(MAX_PAUSE_MS);
+    },
+  );
+}
 
 bedScenario("a promoted replica rejects writes if no replica attaches", layout(1, 1), async (bed) => {
   await bed.must("r0a", "CLUSTER FAILOVER");
   await bed.until(() => bed.isMaster("r0a"), 5000);
   bed.kill("m0");
+  // Writes are accepted while the old master has time to attach. They then wait in vain.
+  await bed.sim.sleep(600);
   expect(await bed.call("r0a", `SET ${keyIn(0, "k")} 1`)).toStartWith("-NOREPLICAS");
-  expect(await bed.call("r0a", `GET ${keyIn(0, "k")}`)).toBeNull();
 });

@@ -1,5 +1,5 @@
-// With the default settings, a master that has agreed to its replacement resumes writes only once the replica can no
-// longer win. The replica stalls or dies at the moment of its victory.
+// A replica stalls or dies at the moment at which it wins a manual failover. The old master acknowledges writes again
+// only once that replica can no longer replace it.
 import { expect } from "bun:test";
 import { PORT } from "../connection.ts";
 import { type Directives, FSYNC_MS } from "../server.ts";
@@ -21,10 +21,7 @@ async function stallWinner(bed: Testbed, stallMs: number): Promise<void> {
   volume.fsyncMs = FSYNC_MS;
 }
 
-for (const [nodeTimeoutMs, master] of [
-  [15_000, "r0a"],
-  [NODE_TIMEOUT_MS, "m0"],
-] as const)
+for (const nodeTimeoutMs of [15_000, NODE_TIMEOUT_MS])
   bedScenario(
     `a winner that stalls loses no write, with a node timeout of ${nodeTimeoutMs} ms`,
     layoutWith({ "cluster-node-timeout": nodeTimeoutMs }),
@@ -34,7 +31,7 @@ for (const [nodeTimeoutMs, master] of [
       await stallWinner(bed, STALL_MS);
       await bed.sim.sleep(STALL_MS + 1000);
       await bed.cluster.untilHealthy();
-      expect(await writer.untilAcked(1000)).toBe(master);
+      expect(await writer.untilAcked(1000)).toBe("m0");
     },
   );
 
@@ -78,7 +75,7 @@ bedScenario(
 );
 
 bedScenario(
-  "a master that restarts after a failed failover on shutdown still overrules the winner",
+  "a master that restarts after a failed failover on shutdown waits for the stalled winner",
   layoutWith({ "auto-failover-on-shutdown": "yes", appendonly: "yes" }),
   async (bed) => {
     const writer = await SetWriter.start(bed, 0, 200);
@@ -88,8 +85,9 @@ bedScenario(
     await stallWinner(bed, 3 * STALL_MS);
     await stopping;
     bed.restart("m0");
-    expect(await writer.untilAcked(2 * STALL_MS)).toBe("m0");
-    await bed.sim.sleep(3 * STALL_MS);
+    expect(await writer.isAckedWithin(STALL_MS)).toBe(false);
+    expect(await bed.waitingFor("m0")).toEqual(["r0a"]);
+    await writer.untilAcked(3 * STALL_MS);
     await bed.cluster.untilHealthy();
     await writer.untilAcked(1000);
   },

@@ -1,5 +1,5 @@
-// A partition during a promotion leaves two majorities of the masters. One excludes r0a, the only in-sync replica of
-// m0. The other elects r0a under a later epoch. The writes that the first side has acknowledged must survive.
+// A partition during the promotion of r1a leaves two majorities of the masters. One unlists r0a, the only in-sync replica
+// of m0, and acknowledges writes. The other has later epochs, and must not elect r0a.
 import { expect } from "bun:test";
 import { repetitions, variants } from "../../../support/repetitions.ts";
 import { cut } from "../steps.ts";
@@ -9,18 +9,17 @@ import { bedScenario, DURABLE, NODE_TIMEOUT_MS, type Testbed } from "./support/t
 const BOUND_MS = 10 * NODE_TIMEOUT_MS + 10_000;
 /** How far the second side's epochs are ahead. Each epoch lengthens the partition by a node timeout. */
 const EPOCH_LEAD = repetitions(8, 100);
-const WARNING = "reports that this shard had another master";
 
 const layout = (replicas = 2, directives = {}) => ({
   replicas: [replicas, 1, 0],
-  directives: { "cluster-write-acks": 1, "cluster-require-full-coverage": "no", ...directives },
+  directives: { "cluster-require-full-coverage": "no", ...directives },
 });
 
 /**
- * Returns the writer and the master on the first side. The partition is still in force.
+ * Returns once the second side has had time to elect r0a. The partition is still in force.
  * @param secondSide the replicas that stay with r0a
  */
-async function electTwice(bed: Testbed, secondSide = ["r0a"]) {
+async function splitVoters(bed: Testbed, secondSide = ["r0a"]) {
   const master = bed.masterOf("r0a")!;
   const others = bed.names.filter((name) => bed.masterOf(name) === master && !secondSide.includes(name));
   const writer = await SetWriter.start(bed);
@@ -37,19 +36,19 @@ async function electTwice(bed: Testbed, secondSide = ["r0a"]) {
   for (const name of secondSide) bed.pause(name);
   bed.resume("m1");
   bed.restart(...others);
-  const rival = await writer.untilAcked(BOUND_MS);
-  expect(others).toContain(rival);
+  expect(await writer.untilAcked(BOUND_MS)).toBe(master);
+  await bed.until(() => others.every((name) => bed.inSyncList(name).includes(name)), BOUND_MS);
   const isLater = (name: string): boolean =>
-    bed.state(name).myself.configEpoch > bed.state(rival).currentEpoch + EPOCH_LEAD;
+    bed.state(name).myself.configEpoch > bed.state(master).currentEpoch + EPOCH_LEAD;
   while (!["r1a", "m2"].every(isLater))
     for (const name of ["r1a", "m2"]) {
       await bed.must(name, "CLUSTER BUMPEPOCH");
       await bed.sim.sleep(NODE_TIMEOUT_MS);
     }
-  bed.resume("r0a");
-  await bed.until(() => bed.isMaster("r0a"), 10 * NODE_TIMEOUT_MS);
-  for (const name of secondSide.slice(1)) bed.resume(name);
-  return { writer, rival };
+  for (const name of secondSide) bed.resume(name);
+  await bed.sim.sleep(5 * NODE_TIMEOUT_MS);
+  expect(secondSide.filter((name) => bed.isMaster(name))).toEqual([]);
+  return writer;
 }
 
 /** Cuts both directions between two nodes at once. Returns a function that heals them. */
@@ -58,130 +57,136 @@ function disconnect(bed: Testbed, one: string, other: string) {
   return cut(bed.sim, pair, pair);
 }
 
-/** Waits until the first side has yielded to r0a, and then until the shard accepts writes and has all earlier ones. */
-async function expectRecovery(bed: Testbed, writer: SetWriter) {
-  await bed.until(() => bed.logged("r0a", WARNING).length > 0, BOUND_MS);
-  expect(await writer.untilAcked(BOUND_MS)).not.toBe("r0a");
-}
-
 for (const replicas of variants([2, 3], 0))
-  bedScenario(`a master with older data yields, with ${replicas} replicas`, layout(replicas), async (bed) => {
-    const { writer } = await electTwice(bed);
+  bedScenario(`the master keeps its shard, with ${replicas} replicas`, layout(replicas), async (bed) => {
+    const writer = await splitVoters(bed);
     bed.heal();
-    await expectRecovery(bed, writer);
-    await bed.untilAgreed(BOUND_MS);
+    await bed.cluster.untilHealthy();
+    expect(await writer.untilAcked(BOUND_MS)).toBe("m0");
   });
 
 bedScenario(
-  "one report is not enough with cluster-write-acks 2",
+  "two outdated replicas do not elect each other, with cluster-write-acks 2",
   layout(4, { "cluster-write-acks": 2 }),
   async (bed) => {
-    const { writer } = await electTwice(bed, ["r0a", "r0b"]);
-    await bed.sim.sleep(4 * NODE_TIMEOUT_MS);
+    const writer = await splitVoters(bed, ["r0a", "r0b"]);
     bed.heal();
-    await expectRecovery(bed, writer);
-    await bed.untilAgreed(BOUND_MS);
+    await bed.cluster.untilHealthy();
+    expect(await writer.untilAcked(BOUND_MS)).toBe("m0");
   },
 );
 
-bedScenario("the report of a replica that cannot be promoted does not count", layout(3), async (bed) => {
-  await bed.must("r0c", "CONFIG SET cluster-replica-no-failover yes");
-  await bed.sim.sleep(2 * NODE_TIMEOUT_MS);
-  const { writer } = await electTwice(bed, ["r0a", "r0c"]);
-  await bed.sim.sleep(4 * NODE_TIMEOUT_MS);
-  bed.heal();
-  await expectRecovery(bed, writer);
-});
-
-bedScenario("a restarted replica remembers a rival that has become a replica", layout(), async (bed) => {
-  const { writer } = await electTwice(bed);
-  bed.kill("m0");
-  bed.heal();
-  const reconnect = disconnect(bed, "r0a", "r0b");
-  bed.restart("m0");
-  await bed.until(() => ["m0", "r0b"].every((name) => bed.masterOf(name) === "r0a"), BOUND_MS);
-  await bed.sim.sleep(2 * NODE_TIMEOUT_MS);
-  bed.kill("m0");
-  bed.restart("m0");
-  expect(await writer.isAckedWithin(4 * NODE_TIMEOUT_MS)).toBe(false);
-  reconnect();
-  await expectRecovery(bed, writer);
-});
+bedScenario(
+  "a restarted master yields to its listed replica, which the outdated one cannot reach",
+  layout(),
+  async (bed) => {
+    const writer = await splitVoters(bed);
+    bed.kill("m0");
+    bed.heal();
+    const reconnect = disconnect(bed, "r0a", "r0b");
+    bed.restart("m0");
+    expect(await writer.untilAcked(BOUND_MS)).toBe("r0b");
+    reconnect();
+    await bed.cluster.untilHealthy();
+    await writer.untilAcked(BOUND_MS);
+  },
+);
 
 bedScenario(
-  "a replica that learns of the winner from a third node remembers the rival",
+  "a paused replica is the last one with the writes, after an earlier failover",
   layout(3),
   async (bed) => {
     await bed.must("r0c", "CLUSTER FAILOVER");
     await bed.until(() => bed.isMaster("r0c"), BOUND_MS);
     await bed.untilAgreed(BOUND_MS);
-    const { writer, rival } = await electTwice(bed);
-    const reporter = rival === "m0" ? "r0b" : "m0";
-    bed.kill("r0c", reporter);
-    bed.pause(rival);
+    const writer = await splitVoters(bed);
+    bed.kill("r0c", "m0");
+    bed.pause("r0b");
     bed.heal();
-    const reconnect = disconnect(bed, "r0a", reporter);
-    bed.restart(reporter);
-    await bed.until(() => bed.masterOf(reporter) === "r0a", BOUND_MS);
-    reconnect();
+    bed.restart("m0");
     expect(await writer.isAckedWithin(5 * NODE_TIMEOUT_MS)).toBe(false);
-    bed.resume(rival);
+    bed.resume("r0b");
     bed.restart("r0c");
-    await expectRecovery(bed, writer);
+    expect(await writer.untilAcked(BOUND_MS)).toBe("r0b");
   },
 );
 
-bedScenario(
-  "a replica that cannot be promoted syncs with a winner that has no report",
-  layout(3),
-  async (bed) => {
-    await bed.must("r0c", "CONFIG SET cluster-replica-no-failover yes");
-    const writer = await SetWriter.start(bed);
-    bed.kill("r0b");
-    await bed.sim.sleep(3 * NODE_TIMEOUT_MS);
-    bed.kill("m0");
-    await bed.until(() => bed.masterOf("r0c") === "r0a", BOUND_MS);
-    await bed.untilSynced("r0c", BOUND_MS);
-    expect(await writer.isAckedWithin(NODE_TIMEOUT_MS)).toBe(false);
-  },
-);
-
-for (const lost of ["m0", "r0b"])
+for (const [lost, survivor] of [
+  ["m0", "r0b"],
+  ["r0b", "m0"],
+] as const)
   bedScenario(`the writes survive although ${lost} never returns`, layout(), async (bed) => {
-    const { writer } = await electTwice(bed);
+    const writer = await splitVoters(bed);
     bed.kill(lost);
     bed.heal();
-    await expectRecovery(bed, writer);
+    expect(await writer.untilAcked(BOUND_MS)).toBe(survivor);
   });
 
 for (const restarted of variants([["r0a"], ["m0", "r0b"], ["m0", "r0a", "r0b"]], 2))
   bedScenario(`the writes survive a restart of ${restarted.join(", ")}`, layout(2, DURABLE), async (bed) => {
-    const { writer } = await electTwice(bed);
+    const writer = await splitVoters(bed);
     bed.kill(...restarted);
     bed.restart(...restarted);
     await bed.sim.sleep(4 * NODE_TIMEOUT_MS);
     bed.heal();
-    await expectRecovery(bed, writer);
+    await bed.cluster.untilHealthy();
+    await writer.untilAcked(BOUND_MS);
   });
 
 bedScenario(
-  "a restarted master waits for a rival whose process has ended",
+  "the outdated replica waits for the first side's processes, which have ended",
   layout(2, DURABLE),
   async (bed) => {
-    const { writer, rival } = await electTwice(bed);
-    bed.kill("m0");
+    const writer = await splitVoters(bed);
+    bed.kill("m0", "r0b");
     bed.heal();
-    await bed.until(() => bed.state("r0a").nodes.get(bed.server(rival).id)!.masterId === null, BOUND_MS);
-    bed.kill(rival, "r0a");
-    bed.restart("r0a");
-    await bed.sim.sleep(4 * NODE_TIMEOUT_MS);
-    bed.restart("m0", rival);
-    await expectRecovery(bed, writer);
+    expect(await writer.isAckedWithin(4 * NODE_TIMEOUT_MS)).toBe(false);
+    expect(await bed.waitingFor("r0a")).toContain("m0");
+    bed.restart("m0", "r0b");
+    await writer.untilAcked(BOUND_MS);
+  },
+);
+
+bedScenario("a master that has lost its data waits for its paused replica", layout(), async (bed) => {
+  const writer = await splitVoters(bed);
+  bed.kill("m0");
+  bed.pause("r0b");
+  bed.heal();
+  bed.restart("m0");
+  expect(await writer.isAckedWithin(4 * NODE_TIMEOUT_MS)).toBe(false);
+  expect(await bed.waitingFor("m0")).toEqual(["r0b"]);
+  bed.resume("r0b");
+  expect(await writer.untilAcked(BOUND_MS)).toBe("r0b");
+});
+
+bedScenario(
+  "the shard resumes once its last listed replica is forgotten",
+  layout(2, DURABLE),
+  async (bed) => {
+    const writer = await splitVoters(bed);
+    bed.kill("m0", "r0b");
+    bed.heal();
+    bed.restart("m0");
+    expect(await writer.isAckedWithin(4 * NODE_TIMEOUT_MS)).toBe(false);
+    for (const name of bed.running) await bed.must(name, "CLUSTER FORGET $r0b");
+    expect(await writer.untilAcked(BOUND_MS)).toBe("m0");
   },
 );
 
 bedScenario(
-  "a new replica's own epoch does not count as a rival's",
+  "a shard without files resumes if no node has the first side's writes any more",
+  layout(),
+  async (bed) => {
+    const writer = await splitVoters(bed);
+    bed.kill("m0", "r0b");
+    bed.heal();
+    bed.restart("m0", "r0b");
+    expect(await writer.isAckedWithin(BOUND_MS)).toBe(true);
+  },
+);
+
+bedScenario(
+  "a new replica with a later configEpoch of its own lets writes resume",
   withAcks(1, [2, 0, 0], 2),
   async (bed) => {
     const writer = await SetWriter.start(bed);
@@ -195,44 +200,3 @@ bedScenario(
     expect(await writer.untilAcked(BOUND_MS)).toBe("r0a");
   },
 );
-
-bedScenario("a winner does not wait for a node that cannot be promoted", layout(3), async (bed) => {
-  const writer = await SetWriter.start(bed);
-  await bed.must("m0", "CONFIG SET cluster-replica-no-failover yes");
-  bed.kill("r0b", "r0c");
-  await bed.sim.sleep(2 * NODE_TIMEOUT_MS);
-  bed.kill("r0a");
-  bed.restart("r0b", "r0c");
-  await writer.untilAcked(BOUND_MS);
-  expect(["r0b", "r0c"].flatMap((name) => bed.logged(name, "election won"))).toHaveLength(1);
-});
-
-bedScenario("a replica that has lost its data makes the master wait for the rival", layout(), async (bed) => {
-  const { writer } = await electTwice(bed);
-  bed.kill("m0");
-  bed.pause("r0b");
-  bed.heal();
-  bed.restart("m0");
-  await bed.until(() => bed.logged("r0a", WARNING).length > 0, BOUND_MS);
-  expect(await writer.isAckedWithin(4 * NODE_TIMEOUT_MS)).toBe(false);
-  bed.resume("r0b");
-  await expectRecovery(bed, writer);
-});
-
-bedScenario("the master resumes once the rival is forgotten", layout(), async (bed) => {
-  const { writer } = await electTwice(bed);
-  bed.kill("m0", "r0b");
-  bed.heal();
-  bed.restart("m0");
-  await bed.until(() => bed.logged("r0a", WARNING).length > 0, BOUND_MS);
-  for (const name of bed.running) await bed.must(name, "CLUSTER FORGET $r0b");
-  expect(await writer.isAckedWithin(BOUND_MS)).toBe(true);
-});
-
-bedScenario("the master resumes if no node has the rival's writes any more", layout(), async (bed) => {
-  const { writer } = await electTwice(bed);
-  bed.kill("m0", "r0b");
-  bed.heal();
-  bed.restart("m0", "r0b");
-  expect(await writer.isAckedWithin(BOUND_MS)).toBe(true);
-});

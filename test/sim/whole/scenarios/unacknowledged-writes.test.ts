@@ -2,15 +2,13 @@
 // for an acknowledgement.
 import { expect } from "bun:test";
 import { tagsFor } from "../../../support/load/slots.ts";
-import { rootOf, type Simulation } from "../../io/simulation.ts";
+import type { Simulation } from "../../io/simulation.ts";
 import type { Cluster } from "../cluster.ts";
 import { NO_REPLY, PORT } from "../connection.ts";
 import type { Directives, Server } from "../server.ts";
 import {
-  addReplica,
   addServer,
   CONFIG_SAVED_MS,
-  cut,
   GATE,
   killAndRestart,
   luaSpin,
@@ -18,7 +16,6 @@ import {
   migrateSlot,
   newestMigration,
   scenario,
-  start,
   startCluster,
   startLongScript,
   startStandalone,
@@ -96,18 +93,17 @@ scenario(
   },
 );
 
-scenario("a new replica takes over if the only in-sync replica is lost, and writes resume", async (sim) => {
+scenario("writes resume if a new replica replaces the only in-sync replica", async (sim) => {
   const { cluster, master, replica } = await setUp(sim);
   replica.kill();
+  await sim.until("writes are rejected", async () => (await master.call("SET", "y", 2)) === NO_REPLICAS);
   const successor = await cluster.startServer();
   await successor.must("CLUSTER", "MEET", master.host, PORT);
   await cluster.retry(successor, "CLUSTER", "REPLICATE", master.id);
-  await sim.until("the new replica is online", async () =>
-    String(await master.call("INFO", "replication")).includes("state=online"),
-  );
-  await sim.until("writes are rejected", async () => (await master.call("SET", "x", 2)) === NO_REPLICAS);
+  expect(await cluster.retry(master, "INCR", "x")).toBe(2);
+  await successor.must("CLUSTER", "FAILOVER");
   await untilPromoted(sim, successor);
-  expect(await cluster.retry(successor, "INCR", "x")).toBe(2);
+  expect(await cluster.retry(successor, "INCR", "x")).toBe(3);
 });
 
 for (const [how, ms] of [
@@ -124,12 +120,12 @@ for (const [how, ms] of [
     expect(await script.finish()).toBe(NO_REPLY);
   });
 
-scenario("a long script gets no reply if its master is failed over", async (sim) => {
+scenario("a long script gets an error if its master is failed over", async (sim) => {
   const { master, replica } = await setUp(sim);
   const untilDemoted = luaWhile("redis.call('info', 'replication'):find('role:master')");
   const script = await startLongScript(sim, master, `redis.call('set', KEYS[1], 1) ${untilDemoted}`, ["y"]);
   await replica.must("CLUSTER", "FAILOVER", "TAKEOVER");
-  expect(await script.finish()).toBe(NO_REPLY);
+  expect(await script.finish()).toStartWith("-UNBLOCKED");
 });
 
 scenario("a write that is paused during a manual failover is redirected", async (sim) => {
@@ -201,31 +197,3 @@ scenario(
     expect(await replica.call("GET", "x")).toBe("1");
   },
 );
-
-// A fenced replica acknowledges no writes, because a sibling replica may have been promoted.
-scenario("a replica stays fenced until its sibling's election is decided, across restarts", async (sim) => {
-  const cluster = await startCluster(sim, { directives: DIRECTIVES });
-  const [master, ...voters] = cluster.servers as [Server, Server, Server];
-  const [candidate, sibling] = [await addReplica(cluster, master), await addReplica(cluster, master)];
-  await cluster.retry(master, "SET", "{b}", "before");
-  await sim.sleep(CONFIG_SAVED_MS);
-  const heal = cut(sim, [candidate], voters);
-  await candidate.must("CLUSTER", "FAILOVER");
-  const savedConfig = (): string => sim.disk.readFileSync(`${rootOf(sibling.host)}/nodes.conf`, "latin1");
-  await sim.until("the sibling has saved its fence", () => savedConfig().includes(`rivals ${candidate.id}`));
-  // The vote requests are lost with the candidate's connections.
-  for (const socket of sim.network.sockets) if (socket.process === candidate.process) socket.reset();
-  candidate.kill();
-  sibling.kill();
-  heal();
-  await Promise.all([
-    untilLogged(sim, sibling, `Replica ${candidate.name} may have taken over`),
-    start(sim, sibling),
-  ]);
-  await start(sim, candidate);
-  await cluster.retry(master, "SET", "{b}", "after");
-  await cluster.untilHealthy();
-  await sibling.must("CLUSTER", "FAILOVER");
-  await untilPromoted(sim, sibling);
-  expect(await cluster.retry(sibling, "GET", "{b}")).toBe("after");
-});

@@ -1,4 +1,5 @@
-// With cluster-write-acks, a running replica may not count. `doctor` must name the cause, and its remedy must work.
+// A running replica may be unable to take over, or may not count for cluster-write-acks.
+// `doctor` must name the cause, and its remedy must work.
 import { expect } from "bun:test";
 import { PORT } from "../connection.ts";
 import { remediesAt } from "../doctor.ts";
@@ -12,7 +13,7 @@ const remedies = (bed: Testbed) => remediesAt({ host: bed.server("m1").host, por
 for (const fault of ["kill", "pause"] as const)
   bedScenario(
     `doctor names the full disk that blocks an election after a ${fault}`,
-    withAcks(1, [2, 0, 0]),
+    { replicas: [1, 0, 0] },
     async (bed) => {
       const writer = await SetWriter.start(bed);
       bed.fillDisk("r0a");
@@ -22,9 +23,19 @@ for (const fault of ["kill", "pause"] as const)
         `first repair the disk of ${bed.server("r0a").host}:${PORT}.`,
       );
       bed.freeDisk("r0a");
-      expect(await writer.isAckedWithin(BOUND_MS)).toBe(true);
+      expect(await writer.untilAcked(BOUND_MS)).toBe("r0a");
     },
   );
+
+bedScenario("doctor names the full disk of the winner's only replica", withAcks(1, [2, 0, 0]), async (bed) => {
+  const writer = await SetWriter.start(bed);
+  bed.fillDisk("r0a");
+  bed.kill("m0");
+  expect(await writer.isAckedWithin(BOUND_MS)).toBe(false);
+  expect([...(await remedies(bed)).keys()]).toContain("persistence-failing");
+  bed.freeDisk("r0a");
+  expect(await writer.untilAcked(BOUND_MS)).toBe("r0b");
+});
 
 bedScenario("doctor explains how to readmit a removed replica", withAcks(1, [1, 0, 0]), async (bed) => {
   const writer = await SetWriter.start(bed);
