@@ -10,7 +10,7 @@ import { handleInvitation } from "./failover/failover-invitation.ts";
 import { driveManual, handleManualStart, handlePausedMaster } from "./failover/manual-failover.ts";
 import { handlePromiseRequest } from "./failover/in-sync/campaign.ts";
 import { driveList, handleRecordReply } from "./failover/in-sync/list-changes.ts";
-import { handleRecord } from "./failover/in-sync/records.ts";
+import { handleRecord, sendRecordOnNewLink } from "./failover/in-sync/records.ts";
 import { handleStatusReply, handleStatusRequest, handleTakeOver } from "./failover/in-sync/recovery.ts";
 import { handleAuthRequest } from "./failover/voting.ts";
 import { handleFail, clearFailureIfNeeded } from "./failure.ts";
@@ -164,6 +164,7 @@ function handleOwnMessage(
   }
   switch (message.type) {
     case "record":
+    case "recordNotice":
       return handleRecord(step, sender, message);
     case "promiseRequest":
       return handlePromiseRequest(step, sender, message);
@@ -210,6 +211,8 @@ function handleHeartbeat(
   body: Heartbeat,
 ): void {
   const dialect = dialectOf(link, header, body.extensions.attributes, known?.dialect);
+  if (known !== undefined && dialect === "slotmesh" && header.master === null && link.isRecordSent !== true)
+    sendRecordOnNewLink(step, link, known);
   if (body.type !== "pong") {
     if (known !== undefined) known.dialect = dialect; // the reply must already carry the attributes
     replyToHeartbeat(step, link, known, header, body.type);

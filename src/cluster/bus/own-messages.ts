@@ -16,6 +16,8 @@ interface Fields {
   // The in-sync list (../failover/in-sync/).
   /** The sender's newest record. The record's master needs a `recordReply`. */
   record: { record: ShardRecord; voters: VoterSets | undefined };
+  /** Like `record`, when no quorum depends on the reply. The receiver may save the record later. */
+  recordNotice: { record: ShardRecord };
   /** A candidate asks for a promise. `record` is the newest that the candidate has. */
   promiseRequest: { record: ShardRecord; epoch: number };
   /** What the sender has saved about a shard. This is the acknowledgement of a record, a promise, or a refusal. */
@@ -158,6 +160,11 @@ const FORMATS: { readonly [Type in keyof Fields]: Format<Fields[Type]> } = {
     kind: 24,
     write: (reply) => [...stampedWords(reply), reply.session],
     read: (words) => ({ ...readStamped(words), session: valid(words[4]) }),
+  },
+  recordNotice: {
+    kind: 27,
+    write: ({ record }) => [formatRecord(record)],
+    read: ([record]) => ({ record: recordIn(record) }),
   },
   takeOver: emptyFormat(25),
   nomination: { kind: 26, write: stampedWords, read: readStamped },

@@ -66,7 +66,7 @@ export function driveElection(step: StepContext): void {
       return requestVotesWhenDue(step, master, isNext ? step.nowMs : election.sinceMs, manual);
     }
     case "voting":
-      if (election.votes.size >= votesNeeded(step) && step.nowMs <= election.endAtMs && hasWon(state))
+      if (election.votes.size >= votesNeeded(step) && step.nowMs <= election.endAtMs && hasWon(step))
         return win(step, master, election.epoch);
       requestPromises(step);
       // Retry in a new epoch in any of four cases:

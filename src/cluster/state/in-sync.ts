@@ -25,7 +25,7 @@ export interface ShardRecord extends Stamp {
   readonly list: readonly Member[];
   /** False if Redis's rules apply: a change needs no quorum, and an unlisted replica can be elected. */
   readonly isBinding: boolean;
-  /** The committed position when a node last left the list. An unlisted node can have the last copy of earlier writes. */
+  /** The master's position when it was elected, or when a node last left the list. An unlisted node can have the last copy of earlier writes. */
   readonly floor: Position;
 }
 
@@ -74,8 +74,8 @@ export interface Term {
   /** The nodes that have acknowledged the record. The value is true if the node has its voter sets too. */
   readonly acks: Map<NodeId, boolean>;
   readonly sentAtMs: number;
-  /** True if the voters may have a record with other rules, so that they need every record of this epoch. */
-  readonly hasNewRules: boolean;
+  /** The cluster's masters that may lack the present list. */
+  readonly uninformed: Set<NodeId>;
   /** Set once this master needs a new epoch: a node has promised a later one, or has claimed this master's slots. */
   readonly challenge: { readonly sinceMs: number; readonly isClaim: boolean } | undefined;
   /** Since when fewer replicas have been in sync than `cluster-write-acks` requires. */

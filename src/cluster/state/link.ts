@@ -43,6 +43,8 @@ export interface Lookup {
 export interface Link {
   readonly id: LinkId;
   readonly inbound: boolean;
+  /** See `sendRecordOnNewLink` in ../failover/in-sync/records.ts. */
+  isRecordSent?: boolean;
   /**
    * The node at the other end. Undefined for a probe, and for an inbound link until a known node sends a packet
    * on it.

@@ -3,6 +3,7 @@
 //
 // A promise is the voter's refusal of all records of earlier epochs. So once a quorum has promised, the old master can
 // remove no node from its list, and commits nothing without the winner.
+import { NO_EPOCH } from "../../../log/position.ts";
 import type { NodeId } from "../../bus/message.ts";
 import type { OwnMessage } from "../../bus/own-messages.ts";
 import type { ClusterNode } from "../../node.ts";
@@ -44,16 +45,19 @@ export function requestPromises(step: StepContext): void {
     if (!campaign.promises.has(id)) step.sendTo(nodes.get(id), message);
 }
 
-/** Returns true if this node has since promised the campaign's epoch or a later one to another node. */
-function isOvertaken(state: ClusterState, epoch: number): boolean {
+/** Returns true if this node has since promised a later epoch, or has a record or data of such an epoch. */
+function isOvertaken({ state, keyspace }: StepContext, epoch: number): boolean {
   const stored = ownShard(state);
-  return stored !== undefined && (stored.promisedEpoch > epoch || stored.record.epoch >= epoch);
+  if (stored === undefined) return false;
+  const dataEpoch = keyspace.dataPosition?.()?.epoch ?? NO_EPOCH;
+  return stored.promisedEpoch > epoch || Math.max(stored.record.epoch, dataEpoch) >= epoch;
 }
 
-export function hasWon(state: ClusterState): boolean {
+export function hasWon(step: StepContext): boolean {
+  const { state } = step;
   const { campaign } = state;
   const { record, voters } = ownShard(state) ?? {};
-  if (campaign === undefined || isOvertaken(state, campaign.epoch)) return false;
+  if (campaign === undefined || isOvertaken(step, campaign.epoch)) return false;
   if (record?.isBinding !== true) return true;
   return !!voters?.sets.length && hasQuorum(voters.sets, (id) => campaign.promises.has(id));
 }
@@ -62,7 +66,7 @@ export function hasWon(state: ClusterState): boolean {
 export function mustRetry(step: StepContext): boolean {
   const { campaign } = step.state;
   if (campaign === undefined) return false;
-  if (isOvertaken(step.state, campaign.epoch)) scheduleRetry(step);
+  if (isOvertaken(step, campaign.epoch)) scheduleRetry(step);
   return step.nowMs >= campaign.retryAtMs;
 }
 
@@ -92,7 +96,7 @@ export function campaignAsMaster(step: StepContext): boolean {
     state.currentEpoch++;
     startCampaign(step);
   }
-  if (hasWon(state)) return true;
+  if (hasWon(step)) return true;
   requestPromises(step);
   return false;
 }

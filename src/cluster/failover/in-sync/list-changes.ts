@@ -1,6 +1,6 @@
 // The master's side of the in-sync protocol (records.ts): it writes its shard's records, and determines the nodes that
 // a write waits for. server/replication/write-acks.ts does the waiting, and reports each replica's progress.
-import { isAhead, NO_POSITION } from "../../../log/position.ts";
+import { isAhead, NO_EPOCH, NO_POSITION, type Position } from "../../../log/position.ts";
 import type { NodeId } from "../../bus/message.ts";
 import type { OwnMessage } from "../../bus/own-messages.ts";
 import {
@@ -61,10 +61,14 @@ export function beginTerm(step: StepContext, epoch: number, predecessor?: NodeId
   const { state } = step;
   const { record, voters } = ownShard(state) ?? {};
   const isBinding = record?.isBinding === true;
-  writeFirstRecord(step, epoch, isBinding ? record.list : [], isBinding ? voters!.sets : []);
-  // The replicas of an advisory record can be elected, so the voters must learn when that ends.
-  state.term = { ...newTerm(step, isBinding), predecessor, hasNewRules: record?.isBinding === false };
-  state.status = SERVING;
+  const list = [
+    ownMember(state),
+    ...(isBinding ? record.list : []).filter(({ id }) => id !== state.myself.id),
+  ];
+  // The record may lack a node that the previous master had just added, and that has the last copy of some writes.
+  const floor = raisedFloor(record, step.keyspace.dataPosition?.());
+  writeFirstRecord(step, { epoch, list, floor }, isBinding ? voters!.sets : []);
+  state.term = { ...newTerm(step, isBinding), predecessor };
   driveList(step);
 }
 
@@ -81,26 +85,32 @@ export function overrideRecord(step: StepContext): void {
     isReachable(nodes.get(id)) && nodes.get(id)!.masterId === myself.id;
   const epoch = Math.max(myself.configEpoch, record.epoch + 1);
   state.currentEpoch = Math.max(state.currentEpoch, epoch);
-  const session = status.kind === "recovering" ? NO_SESSION : state.replication.session;
-  writeFirstRecord(step, epoch, record.list.filter(isReplicaLeft), [[myself.id]], session);
+  const own = status.kind === "recovering" ? { id: myself.id, session: NO_SESSION } : ownMember(state);
+  const list = [own, ...record.list.filter(isReplicaLeft)];
+  writeFirstRecord(step, { epoch, list, floor: NO_POSITION }, [[myself.id]]);
   if (status.kind === "recovering") state.status = recovering(step.nowMs);
-  else state.term = { ...newTerm(step, false), hasNewRules: true };
+  else state.term = newTerm(step, false);
   driveList(step);
+}
+
+const ownMember = ({ myself, replication }: State): Member => ({
+  id: myself.id,
+  session: replication.session ?? NO_SESSION,
+});
+
+function raisedFloor(record: ShardRecord | undefined, { epoch, offset }: Position = NO_POSITION): Position {
+  const floor = record?.floor ?? NO_POSITION;
+  return epoch !== NO_EPOCH && isAhead({ epoch, offset }, floor) ? { epoch, offset } : floor;
 }
 
 function writeFirstRecord(
   step: StepContext,
-  epoch: number,
-  others: readonly Member[],
+  fields: Pick<ShardRecord, "epoch" | "list" | "floor">,
   sets: VoterSets["sets"],
-  session = step.state.replication.session ?? NO_SESSION,
 ): void {
   const { state } = step;
-  const { id: master } = state.myself;
-  const list = [{ id: master, session }, ...others.filter(({ id }) => id !== master)];
-  const shardId = state.shardIdOf(state.myself);
-  const floor = ownRecord(state)?.floor ?? NO_POSITION;
-  store(step, { shardId, epoch, version: 0, master, list, isBinding: sets.length > 0, floor }, sets);
+  const [master, shardId] = [state.myself.id, state.shardIdOf(state.myself)];
+  store(step, { ...fields, shardId, version: 0, master, isBinding: sets.length > 0 }, sets);
   state.campaign = undefined;
   step.markTopologyChanged();
 }
@@ -126,7 +136,7 @@ function newTerm(step: StepContext, needsQuorum: boolean): Term {
     pendingSinceMs: needsQuorum ? nowMs : undefined,
     acks: new Map([[state.myself.id, true]]),
     sentAtMs: -Infinity,
-    hasNewRules: false,
+    uninformed: new Set(neighboursOf(step).voters),
     challenge: undefined,
     shortSinceMs: undefined,
     resignedAtMs: -Infinity,
@@ -161,12 +171,12 @@ export function driveList(step: StepContext): void {
 function beginFirstTerm(step: StepContext): void {
   const { state } = step;
   const { myself, saveError, status } = state;
-  if (status.kind === "yielding" && ownRecord(state) === undefined)
-    state.status = { ...status, isListed: true };
-  if (status.kind !== "serving" || saveError !== undefined) return;
   if (ownRecord(state) !== undefined) {
+    if (status.kind !== "serving") return;
     state.status = recovering(step.nowMs); // the winner of a manual failover has not announced itself
     step.markTopologyChanged();
+  } else if (saveError !== undefined) {
+    if (status.kind === "yielding") state.status = { ...status, isListed: true };
   } else if (neighboursOf(step).shardPeers.some(({ masterId }) => masterId === myself.id))
     beginTerm(step, myself.configEpoch);
 }
@@ -244,16 +254,18 @@ function writeNextRecord(step: StepContext): boolean {
   const next = { ...record, version: record.version + 1, list: list ?? record.list };
   const removed = record.list.map(({ id }) => id).filter((id) => !lists(next, id));
   const isNowBinding = (newSets ?? sets).length > 0;
-  const committed = (removed.length > 0 ? step.keyspace.committedPosition?.() : undefined) ?? NO_POSITION;
-  const floor = isAhead(committed, record.floor) ? committed : record.floor;
+  const floor = raisedFloor(record, removed.length > 0 ? step.keyspace.committedPosition?.() : undefined);
   store(step, { ...next, isBinding: isNowBinding, floor }, newSets ?? sets);
   if (list !== undefined) logListChange(step, record, next);
+  // If only the sets change, the present voters have all that they need.
+  const informed = new Set(list === undefined && record.isBinding === isNowBinding ? sets.flat() : []);
+  const newcomers = neighboursOf(step).voters.filter((id) => !informed.has(id));
   update(step, {
     acks: new Map([[state.myself.id, true]]),
     sentAtMs: -Infinity,
     removing: [...term.removing, ...removed],
     pendingSinceMs: term.pendingSinceMs ?? (removed.length > 0 ? nowMs : undefined),
-    hasNewRules: term.hasNewRules || (record.isBinding !== isNowBinding && record.version > 0),
+    uninformed: new Set([...term.uninformed, ...newcomers]),
   });
   return true;
 }
@@ -289,25 +301,26 @@ function countAcks(step: StepContext): void {
   }
 }
 
-/**
- * Sends the record to the nodes that need it and have not acknowledged it. The voters need a record that adds a replica
- * only if that replica is foreign: any other candidate brings its own.
- */
+/** Sends the record to the nodes that need it and have not acknowledged it. */
 function sendRecord(step: StepContext): void {
   const { state, nowMs } = step;
-  const { acks, hasNewRules, pendingSinceMs, sentAtMs } = state.term!;
+  const { acks, pendingSinceMs, sentAtMs, uninformed } = state.term!;
   if (nowMs - sentAtMs < RESEND_MS) return;
   const { record, voters } = ownShard(state)!;
-  const { shardPeers, voters: masters } = neighboursOf(step);
-  const members = new Set([...shardPeers, ...record.list].map(({ id }) => id));
-  const isForVoters = pendingSinceMs !== undefined || hasNewRules || shardPeers.some(isForeign);
-  const others = isForVoters ? [...voters!.sets.flat(), ...masters] : [];
+  const members = new Set([...neighboursOf(step).shardPeers, ...record.list].map(({ id }) => id));
+  const deciding = new Set(pendingSinceMs === undefined ? [] : voters!.sets.flat());
+  const messageFor = (id: NodeId): OwnMessage | undefined => {
+    if (members.has(id)) return acks.get(id) === true ? undefined : { type: "record", record, voters };
+    if (acks.has(id)) return undefined;
+    return pendingSinceMs !== undefined
+      ? { type: "record", record, voters: undefined }
+      : { type: "recordNotice", record };
+  };
   let isSent = sentAtMs === -Infinity;
-  for (const id of new Set([...members, ...others])) {
-    if (members.has(id) ? acks.get(id) === true : acks.has(id)) continue;
-    const message = { type: "record", record, voters: members.has(id) ? voters : undefined } as const;
-    const node = state.nodes.get(id);
-    if (node !== undefined && !isForeign(node)) isSent = step.sendTo(node, message) || isSent;
+  for (const id of new Set([...members, ...deciding, ...uninformed])) {
+    const [node, message] = [state.nodes.get(id), messageFor(id)];
+    if (node !== undefined && message !== undefined && !isForeign(node))
+      isSent = step.sendTo(node, message) || isSent;
   }
   if (isSent) update(step, { sentAtMs: nowMs });
 }
@@ -325,7 +338,10 @@ export function handleRecordReply(
   if (state.status.kind === "recovering") step.pending.health = true;
   if (state.term === undefined) return;
   if (reply.promisedEpoch > record.epoch) challenge(step, false);
-  else if (compareRecords(reply.record, record) === 0) state.term.acks.set(sender.id, reply.hasVoters);
+  else if (compareRecords(reply.record, record) === 0) {
+    state.term.acks.set(sender.id, reply.hasVoters);
+    state.term.uninformed.delete(sender.id);
+  }
   driveList(step);
 }
 
@@ -360,6 +376,7 @@ export function resumeAsMaster(step: StepContext, isClaimed: boolean): void {
     step.pending.announce = true;
   }
   step.log("notice", `Continuing as the master of this shard in epoch ${campaign!.epoch}.`);
+  state.status = SERVING;
   beginTerm(step, campaign!.epoch);
 }
 
@@ -368,12 +385,12 @@ function updateYielding(step: StepContext): void {
   const { state } = step;
   const { nodes, status, term } = state;
   if (status.kind !== "yielding" || status.isListed) return;
-  const { record, voters } = ownShard(state)!;
+  const record = ownRecord(state)!;
   const successor = nodes.get(status.to);
   const isListed = listsProcess(record, status.to, progressOf(step, status.to)?.session);
   const isKnown =
     successor !== undefined && isForeign(successor)
-      ? voters!.sets.flat().every((id) => term!.acks.has(id) || !isReachable(nodes.get(id)))
+      ? [...term!.uninformed].every((id) => id === state.myself.id || !isReachable(nodes.get(id)))
       : hasRecord(state, status.to);
   if (record.isBinding && !(isListed && isKnown)) return;
   state.status = { ...status, isListed: true };

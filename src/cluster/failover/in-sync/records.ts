@@ -11,12 +11,13 @@
 //
 // This file has the queries about records, and what every node does with the records that it receives.
 import type { Header, NodeId } from "../../bus/message.ts";
-import type { OwnMessage } from "../../bus/own-messages.ts";
+import { encodeOwnMessage, type OwnMessage } from "../../bus/own-messages.ts";
 import { ping } from "../../gossip/heartbeats.ts";
 import { type ClusterNode, isForeign, isMaster } from "../../node.ts";
 import type { ClusterState } from "../../state.ts";
 import { recovering, type ShardRecord, type Stamp, type StoredShard } from "../../state/in-sync.ts";
 import type { VoterSets } from "../../state/in-sync.ts";
+import type { Link } from "../../state/link.ts";
 import type { StepContext } from "../../step-context.ts";
 import { endManual } from "../manual-failover.ts";
 
@@ -59,14 +60,19 @@ export function isMasterDeposed(state: State): boolean {
   return record?.isBinding === true && record.master !== state.myself.masterId;
 }
 
-/** Stores a record and voter sets, each only if it is newer than what this node has. */
-export function learn(step: StepContext, record: ShardRecord, voters?: VoterSets): void {
+/**
+ * Stores a record and voter sets, each only if it is newer than what this node has.
+ * @param mayWait true if no node relies on this node to have the record on disk
+ */
+export function learn(step: StepContext, record: ShardRecord, voters?: VoterSets, mayWait = false): void {
   const { state } = step;
   const stored = state.shards.get(record.shardId);
   const isNewer = stored === undefined || compareRecords(record, stored.record) > 0;
   const hasNewVoters = voters && (stored?.voters === undefined || compareStamps(voters, stored.voters) > 0);
   if (!isNewer && hasNewVoters !== true) return;
-  step.beginDurableChange();
+  const isOwn = record.shardId === state.shardIdOf(state.myself);
+  if (mayWait && !isOwn) step.saveSoon();
+  else step.beginDurableChange();
   state.currentEpoch = Math.max(state.currentEpoch, record.epoch);
   state.shards.set(record.shardId, {
     promisedEpoch: 0,
@@ -74,7 +80,7 @@ export function learn(step: StepContext, record: ShardRecord, voters?: VoterSets
     record: isNewer ? record : stored.record,
     ...(hasNewVoters === true && { voters }),
   });
-  if (isNewer && record.shardId === state.shardIdOf(state.myself)) onOwnRecordReplaced(step, record);
+  if (isNewer && isOwn) onOwnRecordReplaced(step, record);
 }
 
 function onOwnRecordReplaced(step: StepContext, record: ShardRecord): void {
@@ -106,14 +112,25 @@ export function sendRecordReply(step: StepContext, node: ClusterNode, shardId: s
   });
 }
 
+/** A master whose directory was replaced with an old copy must learn of its record before it serves. */
+export function sendRecordOnNewLink(step: StepContext, link: Link, peer: ClusterNode): void {
+  const { shards } = step.state;
+  link.isRecordSent = true;
+  const record = shards.size > 0 ? shards.get(step.state.shardIdOf(peer))?.record : undefined;
+  if (record !== undefined) step.send(link.id, encodeOwnMessage({ type: "recordNotice", record }));
+}
+
 export function handleRecord(
   step: StepContext,
   sender: ClusterNode,
-  { record, voters }: OwnMessage<"record">,
+  message: OwnMessage<"record" | "recordNotice">,
 ): void {
-  learn(step, record, voters);
+  const { record } = message;
+  if (message.type === "recordNotice") learn(step, record, undefined, true);
+  else learn(step, record, message.voters);
   const isOutdated = compareRecords(record, step.state.shards.get(record.shardId)!.record) < 0;
-  if (isOutdated || sender.id === record.master) sendRecordReply(step, sender, record.shardId);
+  if ((isOutdated && message.type === "record") || sender.id === record.master)
+    sendRecordReply(step, sender, record.shardId);
 }
 
 /**

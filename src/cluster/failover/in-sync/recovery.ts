@@ -1,7 +1,7 @@
 // A master that has restarted, or has seen a newer record of its shard, may lack committed writes. It serves no client
 // and no replica until it knows a node that has them all:
 //
-// 1. A listed process that has kept running has them all. So has a listed master that is not behind that process.
+// 1. A listed process that has kept running has them all. So has the record's master if it is not behind that process.
 // 2. If no such process is left, the node with the greatest position has all that still exist. The master waits for
 //    every listed node, because any disk may be the only intact one.
 //
@@ -23,9 +23,18 @@ import { isVoter } from "../majority.ts";
 import { startForced } from "../manual-failover.ts";
 import { campaignAsMaster } from "./campaign.ts";
 import { resumeAsMaster } from "./list-changes.ts";
-import { compareStamps, isElectable, lists, listsProcess, NO_STAMP, ownRecord, ownShard } from "./records.ts";
+import {
+  compareStamps,
+  isElectable,
+  learn,
+  lists,
+  listsProcess,
+  NO_STAMP,
+  ownRecord,
+  ownShard,
+} from "./records.ts";
 import { declareFailure } from "./resignation.ts";
-import { canReachQuorum, isReachable, neighboursOf } from "./voter-sets.ts";
+import { canReachQuorum, isReachable, neighboursOf, wantedVoters } from "./voter-sets.ts";
 
 const ASK_EVERY_MS = 100;
 /** Time to connect to a node that nodes.conf flags as failed, or does not contain. */
@@ -67,12 +76,21 @@ export function driveRecovery(step: StepContext): void {
   if (verdict.kind === "wait" && isDue && isCutOffFrom(step, status, verdict.nodes)) declareFailure(step);
   if (verdict.kind !== "resume") return;
   const own = step.keyspace.dataPosition?.() ?? NO_POSITION;
+  restoreLostVoters(step);
   if (ownRecord(state) === undefined) state.status = SERVING;
   else if (campaignAsMaster(step)) resumeAsMaster(step, false);
   if (state.status === status) return;
   warnOfDiscardedWrites(step, status, own);
   step.markTopologyChanged();
   step.do({ type: "listChanged" });
+}
+
+/** An old copy of nodes.conf can lack the voter sets. No listed node has sent them, so no other candidate has any. */
+function restoreLostVoters(step: StepContext): void {
+  const { record, voters } = ownShard(step.state) ?? {};
+  if (record?.isBinding !== true || (voters?.sets.length ?? 0) > 0) return;
+  const sets = [wantedVoters(step, []) ?? [step.state.myself.id]];
+  learn(step, record, { epoch: record.epoch, version: record.version, sets });
 }
 
 /** Returns true if only the other masters reach a listed node. A dead one has been flagged FAIL after two node timeouts. */
@@ -143,7 +161,8 @@ function judge(step: StepContext, status: Recovering): Verdict {
     return { kind: "wait", nodes: [] };
   if (isElectable(state)) return { kind: "resume" };
   const proven = reports.filter(({ node, session }) => listsProcess(record, node.id, session));
-  if (lists(record, state.myself.id) && proven.some((report) => !isAhead(report, own)))
+  // Under another master's record, writes can still commit after a reply.
+  if (record?.master === state.myself.id && proven.some((report) => !isAhead(report, own)))
     return { kind: "resume" };
   const running = greatest(proven.filter(({ node }) => isReachable(node)));
   if (running !== undefined) return { kind: "yield", to: running };

@@ -232,5 +232,7 @@ test("a restart after a key-by-key migration excuses no partial transfer that wa
 });
 
 test("an element that was read may not disappear, even if its write was never acknowledged", () => {
-  expect(problemsOf(sampleHistory(), { ...CORRECT, list: [1] }, true).join()).toContain("a read of 2 elements is lost");
+  expect(problemsOf(sampleHistory(), { ...CORRECT, list: [1] }, true).join()).toContain(
+    "a read of 2 elements is lost",
+  );
 });

@@ -15,7 +15,9 @@ export const hasKeyAnywhere = ({ node }: Server, key: Buffer): boolean =>
 
 /** True if a file of the AOF contains the key's name. An RDB file does not compress a name of up to 20 bytes. */
 export const hasKeyInAof = (image: DiskImage, key: Buffer): boolean =>
-  image.entries().some(([path, content]) => /\.(base|incr)\.(rdb|aof)(\.journal)?$/.test(path) && content.includes(key));
+  image
+    .entries()
+    .some(([path, content]) => /\.(base|incr)\.(rdb|aof)(\.journal)?$/.test(path) && content.includes(key));
 
 /** A server, or the configuration of several. */
 interface Configured {

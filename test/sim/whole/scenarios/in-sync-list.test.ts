@@ -197,6 +197,41 @@ describe("a master with a damaged disk", () => {
     await writer.verify("r0a");
   });
 
+  bedScenario(
+    "waits for its predecessor if it has lost the data that it was elected with",
+    layout(1),
+    async (bed) => {
+      const writer = await SetWriter.start(bed);
+      writer.stop();
+      bed.kill("m0");
+      await bed.until(() => bed.isMaster("r0a"), LONG_MS);
+      await bed.sim.sleep(100);
+      bed.kill("r0a");
+      truncateAof(bed, "r0a");
+      bed.restart("r0a");
+      await bed.sim.sleep(LONG_MS);
+      bed.restart("m0");
+      await bed.until(() => bed.isMaster("m0") && bed.state("m0").ok, LONG_MS);
+      await writer.verify("m0");
+    },
+  );
+
+  bedScenario(
+    "learns of its list from the voters if its directory predates it",
+    layout(0, {}, 1),
+    async (bed) => {
+      const rollBack = copyFiles(bed, "m0");
+      await bed.must("s0", "CLUSTER REPLICATE $m0");
+      const writer = await SetWriter.start(bed);
+      bed.kill("m0", "s0");
+      rollBack();
+      bed.restart("m0");
+      expect(await writer.isAckedWithin(LONG_MS)).toBe(false);
+      bed.restart("s0");
+      expect(await writer.untilAcked(LONG_MS)).toBe("s0");
+    },
+  );
+
   bedScenario("overwrites no replica after its directory was rolled back", layout(1), async (bed) => {
     const writer = await SetWriter.start(bed);
     const rollBack = copyFiles(bed, "m0");

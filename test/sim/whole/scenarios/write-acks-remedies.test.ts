@@ -27,15 +27,19 @@ for (const fault of ["kill", "pause"] as const)
     },
   );
 
-bedScenario("doctor names the full disk of the winner's only replica", withAcks(1, [2, 0, 0]), async (bed) => {
-  const writer = await SetWriter.start(bed);
-  bed.fillDisk("r0a");
-  bed.kill("m0");
-  expect(await writer.isAckedWithin(BOUND_MS)).toBe(false);
-  expect([...(await remedies(bed)).keys()]).toContain("persistence-failing");
-  bed.freeDisk("r0a");
-  expect(await writer.untilAcked(BOUND_MS)).toBe("r0b");
-});
+bedScenario(
+  "doctor names the full disk of the winner's only replica",
+  withAcks(1, [2, 0, 0]),
+  async (bed) => {
+    const writer = await SetWriter.start(bed);
+    bed.fillDisk("r0a");
+    bed.kill("m0");
+    expect(await writer.isAckedWithin(BOUND_MS)).toBe(false);
+    expect([...(await remedies(bed)).keys()]).toContain("persistence-failing");
+    bed.freeDisk("r0a");
+    expect(await writer.untilAcked(BOUND_MS)).toBe("r0b");
+  },
+);
 
 bedScenario("doctor explains how to readmit a removed replica", withAcks(1, [1, 0, 0]), async (bed) => {
   const writer = await SetWriter.start(bed);

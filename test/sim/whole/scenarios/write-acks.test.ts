@@ -200,15 +200,19 @@ describe("CLUSTER FAILOVER TAKEOVER", () => {
 });
 
 // test/sim/two-majorities.test.ts explains how the two majorities arise.
-bedScenario("only one of two majorities of the masters elects a replica", { replicas: [1, 1, 1] }, async (bed) => {
-  const writers = await Promise.all([0, 8000, 16_000].map((slot) => SetWriter.start(bed, slot)));
-  bed.pause("m0");
-  await bed.until(() => ["m1", "m2"].every((name) => bed.state(name).lastVoteEpoch > 0), 5000);
-  bed.partition("m0", "m1", "r2a"); // the votes are already in flight
-  bed.resume("m0");
-  await bed.sim.sleep(15_000);
-  expect(["r1a", "r2a"].map((name) => bed.isMaster(name))).toEqual([false, true]);
-  bed.heal();
-  await bed.untilAgreed(20_000);
-  for (const writer of writers) await writer.untilAcked(20_000);
-});
+bedScenario(
+  "only one of two majorities of the masters elects a replica",
+  { replicas: [1, 1, 1] },
+  async (bed) => {
+    const writers = await Promise.all([0, 8000, 16_000].map((slot) => SetWriter.start(bed, slot)));
+    bed.pause("m0");
+    await bed.until(() => ["m1", "m2"].every((name) => bed.state(name).lastVoteEpoch > 0), 5000);
+    bed.partition("m0", "m1", "r2a"); // the votes are already in flight
+    bed.resume("m0");
+    await bed.sim.sleep(15_000);
+    expect(["r1a", "r2a"].map((name) => bed.isMaster(name))).toEqual([false, true]);
+    bed.heal();
+    await bed.untilAgreed(20_000);
+    for (const writer of writers) await writer.untilAcked(20_000);
+  },
+);

@@ -154,7 +154,7 @@ scenario("masters that wait for their replicas after a restart do not deny an in
 });
 
 scenario("a promoted replica gets the definition that its master never sent", async (sim) => {
-  const cluster = await startCluster(sim, { replicas: 1 });
+  const cluster = await startCluster(sim, { replicas: 1, directives: { "async-replication": "yes" } });
   const [master, replica] = cluster.shards[0]!;
   cut(sim, [master!], [replica!]);
   await run(master!, CREATE);
