@@ -1,6 +1,6 @@
 // Builds an earlier release from the git history, for tests that run its nodes beside current ones.
 import { spawnSync } from "node:child_process";
-import { readFileSync, symlinkSync } from "node:fs";
+import { cpSync, existsSync, readFileSync, symlinkSync } from "node:fs";
 import type { Scope } from "../cleanup.ts";
 import { ROOT, start, type startSlotmesh } from "../servers.ts";
 import { tempDir } from "../temp.ts";
@@ -23,18 +23,23 @@ export interface BuiltRelease {
 }
 
 /**
- * The build reuses this checkout's packages and
- * WebAssembly if their sources are unchanged. Otherwise the release's setup script installs or compiles its own.
+ * The build reuses this checkout's packages and WebAssembly if their sources are unchanged. Otherwise the release's
+ * setup script installs or compiles its own. Compiling takes minutes, so build/ keeps the result for the next run.
  */
 export async function buildRelease(scope: Scope, commit: string): Promise<BuiltRelease> {
   const dir = tempDir(scope);
   const sources = SOURCES.filter((part) => !isCompiled(part));
   await succeeds(["git", "archive", "--output", `${dir}/sources.tar`, commit, ...sources], ROOT);
   await succeeds(["tar", "-xf", "sources.tar"], dir);
-  copyFromCheckout(SOURCES.filter(isCompiled), dir);
+  const compiled = SOURCES.filter(isCompiled);
+  const cache = `${ROOT}build/releases/${commit}`;
+  const isCached = compiled.every((part) => existsSync(`${cache}/${part}`));
+  if (isCached) cpSync(cache, dir, { recursive: true });
+  else copyFromCheckout(compiled, dir);
   if (readFileSync(`${dir}/bun.lock`).equals(readFileSync(`${ROOT}bun.lock`)))
     symlinkSync(`${ROOT}node_modules`, `${dir}/node_modules`);
   await succeeds([process.execPath, "src/tooling/setup.ts"], dir);
+  if (!isCached) for (const part of compiled) cpSync(`${dir}/${part}`, `${cache}/${part}`);
   const program = [process.execPath, `${dir}/src/main.ts`];
   const base = { bind: "127.0.0.1", save: "", "warm-up": "no" };
   return {
