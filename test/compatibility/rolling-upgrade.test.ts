@@ -1,11 +1,14 @@
-// Upgrades a cluster with `cluster-write-acks` from the previous release, node by node and under a write load. On the
-// way, the shard with nodes of both releases fails over in both directions, and loses a master of each release. A proxy
-// of each release writes to a pinned database, and searches an index.
+// Upgrades a cluster from the previous release, node by node and under a write load. On the way, the shard with nodes of
+// both releases fails over in both directions, and loses a master of each release. A proxy of each release writes to a
+// pinned database, and searches an index.
+//
+// `cluster-write-acks` is off during the upgrade. With it, an old master votes for no new replica, and an old replica
+// waits for statuses that no new node sends.
 import { expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { ask, must } from "../support/client.ts";
 import { ListWriter } from "../support/clusters/list-writer.ts";
-import { isMasterAt, LIST, Shard, type StartServer } from "../support/clusters/shard.ts";
+import { LIST, Shard, type StartServer, untilReported } from "../support/clusters/shard.ts";
 import { mustRunCli } from "../support/copy/cli.ts";
 import { eventually } from "../support/eventually.ts";
 import { buildRelease, hasCommit, UPGRADED_RELEASE } from "../support/install/earlier-release.ts";
@@ -18,22 +21,18 @@ import { DETECTION_MS, TEST_TIMEOUT_MS } from "../support/timeouts.ts";
 const scope = fileScope();
 
 const FLAGS = {
-  "cluster-write-acks": 1,
   "cluster-pinned-databases": "yes",
   appendonly: "yes",
   appendfsync: "always",
   "cluster-node-timeout": DETECTION_MS,
 };
-/** Longer than the default of `cluster-manual-failover-timeout`. */
-const FAILOVER_ATTEMPT_MS = 12_000;
 const WRITES_PER_STEP = 10;
 const WRITE_PAUSE_MS = 20;
 
-/** A voter has no replicas, but must accept changes of the index. */
-const asVoter =
+const withAcks =
   (startServer: StartServer): StartServer =>
   (serverScope, flags, options) =>
-    startServer(serverScope, { ...flags, "cluster-write-acks": 0 }, options);
+    startServer(serverScope, { ...flags, "cluster-write-acks": 1 }, options);
 
 let build: ReturnType<typeof buildRelease> | undefined;
 const earlierRelease = (): ReturnType<typeof buildRelease> =>
@@ -47,7 +46,7 @@ test.skipIf(!hasCommit(UPGRADED_RELEASE))(
       replicas: 2,
       voters: 2,
       flags: FLAGS,
-      starterOf: (index) => (index < 3 ? startEarlier : asVoter(startEarlier)),
+      starterOf: (index) => (index < 3 ? withAcks(startEarlier) : startEarlier),
     });
     const [a, b, c, firstVoter, secondVoter] = shard.ports as [number, number, number, number, number];
     // After TRYAGAIN, the index may exist.
@@ -80,16 +79,17 @@ test.skipIf(!hasCommit(UPGRADED_RELEASE))(
 
     async function upgrade(port: number): Promise<void> {
       await shard.serverAt(port).stop();
-      await shard.restart(port, shard.members.includes(port) ? startSlotmesh : asVoter(startSlotmesh));
+      await shard.restart(port);
     }
 
-    async function failOverTo(port: number): Promise<void> {
-      // On a busy machine, an attempt can time out.
-      const attempt = async (): Promise<boolean> => {
-        if (!(await isMasterAt(port))) await must({ port }, "CLUSTER", "FAILOVER");
-        return eventually(() => isMasterAt(port), FAILOVER_ATTEMPT_MS);
-      };
-      await eventually(attempt, `${port} is promoted`);
+    /** A voter has no replicas, but must accept changes of the index. */
+    async function requireAcks(count: string): Promise<void> {
+      for (const port of shard.members) await must({ port }, "CONFIG", "SET", "cluster-write-acks", count);
+    }
+
+    async function resumeAcks(): Promise<void> {
+      await requireAcks("1");
+      await untilReported(b, { in_sync_rules: "slotmesh" });
     }
 
     /** Kills a master, and restarts it with the current release once the other two nodes accept writes. */
@@ -101,16 +101,18 @@ test.skipIf(!hasCommit(UPGRADED_RELEASE))(
     }
 
     const steps: readonly (readonly [name: string, run: () => Promise<void>])[] = [
+      ["cluster-write-acks 0", () => requireAcks("0")],
       ["upgrade of the first replica", () => upgrade(b)],
-      ["planned failover from an old master to a new replica", () => failOverTo(b)],
+      ["planned failover from an old master to a new replica", () => shard.failOverTo(b)],
       ["upgrade of the first voter", () => upgrade(firstVoter)],
       ["crash of a new master with two old replicas", () => crash(b)],
-      ["planned failover back to the new replica", () => failOverTo(b)],
-      ["planned failover from a new master to an old replica", () => failOverTo(c)],
+      ["planned failover back to the new replica", () => shard.failOverTo(b)],
+      ["planned failover from a new master to an old replica", () => shard.failOverTo(c)],
       ["crash of an old master with an old and a new replica", () => crash(c)],
       ["upgrade of the second voter", () => upgrade(secondVoter)],
-      ["planned failover away from the last old node", () => failOverTo(b)],
+      ["planned failover away from the last old node", () => shard.failOverTo(b)],
       ["upgrade of the last old node", () => upgrade(a)],
+      ["cluster-write-acks 1", resumeAcks],
       ["crash of the master after the upgrade", () => crash(b)],
     ];
     await shard.withLogs(async () => {
