@@ -1,27 +1,19 @@
 // Helpers that test write durability across failovers. Masters are repeatedly killed or partitioned under a self-checking
-// workload. With `cluster-write-acks`, the promoted replica must have every acknowledged write, and a write
-// that was observed as lost must not reappear. Without that setting, the workload's report shows how many
-// writes were lost.
+// workload. The shard must keep every acknowledged write, and a write that was observed as lost must not reappear.
+// With `async-replication yes`, the workload's report shows how many writes were lost.
 import type { Scope } from "../cleanup.ts";
 import type { Report } from "./cluster-load.ts";
 import { info, type NodeLine, nodesOf } from "../cluster.ts";
 import { eventually } from "../eventually.ts";
 import { isMaster, LIMIT_MS, LoadedCluster } from "./loaded-cluster.ts";
 import type { Random } from "../random.ts";
-import { startSlotmesh } from "../servers.ts";
+import { type Flags, startSlotmesh } from "../servers.ts";
 
 export type Fault = "killed" | "cut off";
 
 export interface ShardOptions {
-  /**
-   * The value of `cluster-write-acks`: the number of replicas that must acknowledge a write before the client
-   * gets its reply.
-   */
-  readonly requiredAcks: number;
-  /**
-   * Number of replicas per master. If there are more replicas than `requiredAcks`, a replica may lack
-   * acknowledged writes, so a failover candidate must consult the master's other replicas.
-   */
+  readonly flags: Flags;
+  /** Number of replicas per master. */
   readonly replicas: number;
 }
 
@@ -40,16 +32,11 @@ export class AckedFailovers {
   static async begin(
     scope: Scope,
     random: Random,
-    { requiredAcks, replicas }: ShardOptions,
+    { flags, replicas }: ShardOptions,
   ): Promise<AckedFailovers> {
-    const flags = {
-      "cluster-enabled": "yes",
-      "cluster-node-timeout": NODE_TIMEOUT_MS,
-      "cluster-write-acks": requiredAcks,
-      "repl-diskless-sync-delay": 0,
-    };
+    const all = { "cluster-node-timeout": NODE_TIMEOUT_MS, ...flags };
     return new AckedFailovers(
-      await LoadedCluster.create(scope, startSlotmesh, random, flags, replicas),
+      await LoadedCluster.create(scope, startSlotmesh, random, all, replicas),
       random,
     );
   }
@@ -81,7 +68,12 @@ export class AckedFailovers {
       (await nodesOf(candidates[0]!.port)).some(
         (node) => isMaster(node) && candidates.some(({ id }) => id === node.id),
       );
-    await eventually(hasTakenOver, LIMIT_MS, "a replica is promoted");
+    // If the stall has lasted a second, the master has continued alone, and the shard waits for it.
+    const isWaiting = async ({ port }: NodeLine): Promise<boolean> =>
+      (await info(port, "replication"))["in_sync_waiting_for"] === master.id;
+    const isDecided = async (): Promise<boolean> =>
+      (await hasTakenOver()) || (await Promise.all(candidates.map(isWaiting))).every(Boolean);
+    await eventually(isDecided, LIMIT_MS, "a replica is promoted, or all replicas wait for the master");
     await cluster.network!.heal();
     if (fault === "killed") await cluster.restart(master.port);
     await cluster.untilHealthy();
