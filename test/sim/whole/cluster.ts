@@ -204,7 +204,7 @@ export function listingProblem(shard: Shard): string | undefined {
     (server) =>
       server !== master &&
       server.node?.config.flag("cluster-replica-no-failover") !== true &&
-      !(server.isAnnounced && ids.includes(server.id)),
+      !(server.isAnnounced && ids.includes(server.node!.cluster!.id)),
   );
   return missing && `${missing.name} is not on the in-sync list of ${master!.name}`;
 }

@@ -45,6 +45,7 @@ async function startStreaming(bed: Testbed): Promise<Export> {
 }
 
 async function failOver(bed: Testbed, master: string, replica: string): Promise<void> {
+  await bed.cluster.untilHealthy();
   bed.kill(master);
   await bed.until(() => bed.ownerOf(SLOT) === replica && bed.state(replica).ok, 20_000);
 }
