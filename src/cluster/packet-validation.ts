@@ -17,6 +17,9 @@ export const MAX_RECOVERY_EPOCH = MAX_EPOCH_JUMP / 2;
 /** The largest epoch that a JavaScript number represents exactly. No node goes beyond it. */
 const LAST_EPOCH = Number.MAX_SAFE_INTEGER;
 
+/** Leaves room for further versions in the 14 digits of record-text.ts. */
+const MAX_VERSION = 2 ** 46;
+
 /** Returns true if the epoch can still be incremented. */
 export const hasNextEpoch = (epoch: number): boolean => epoch < LAST_EPOCH;
 
@@ -48,8 +51,10 @@ function validateOwnMessage({ currentEpoch }: Header, body: ModuleMessage): stri
   const message = decodeOwnMessage(body);
   if (message === "malformed") return `malformed message of kind ${body.kind}`;
   if (message === undefined || !("record" in message)) return undefined;
+  const { epoch, floor, version } = message.record;
+  if (version > MAX_VERSION) return "the version of a shard's record is too large";
   const other = message.type === "record" ? message.voters?.epoch : undefined;
-  const epochs = [message.record.epoch, other ?? 0, "epoch" in message ? message.epoch : 0];
+  const epochs = [epoch, floor.epoch, other ?? 0, "epoch" in message ? message.epoch : 0];
   return Math.max(...epochs) > currentEpoch
     ? "the record of a shard is ahead of the sender's epoch"
     : undefined;

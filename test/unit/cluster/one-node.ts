@@ -3,9 +3,10 @@
 import type { ClusterEffect } from "../../../src/cluster/events.ts";
 import { createMachine, type ClusterMachine } from "../../../src/cluster/machine.ts";
 import { parseNodesConf } from "../../../src/cluster/nodes-conf.ts";
-import { DEFAULT_OPTIONS, type ClusterOptions } from "../../../src/cluster/options.ts";
+import { DEFAULT_OPTIONS, type ClusterOptions, type KeyspaceView } from "../../../src/cluster/options.ts";
 import { parseRequest, type Answer, type ClusterRequest } from "../../../src/cluster/requests/request.ts";
-import type { ClusterState } from "../../../src/cluster/state.ts";
+import { type ClusterState, defaultShardId } from "../../../src/cluster/state.ts";
+import type { ShardRecord } from "../../../src/cluster/state/in-sync.ts";
 import { Random } from "../../support/random.ts";
 import { checkAnswer, failOnReply } from "../../support/unexpected.ts";
 
@@ -28,6 +29,20 @@ export const THREE_MASTERS = [
 /** The same cluster's nodes.conf for D, the replica of B. */
 export const AS_REPLICA = THREE_MASTERS.replace("myself,master", "master").replace(" slave", " myself,slave");
 
+/** A record of B's shard. */
+export const RECORD: ShardRecord = {
+  shardId: defaultShardId(B),
+  epoch: 2,
+  version: 7,
+  master: B,
+  list: [
+    { id: B, session: "1f" },
+    { id: D, session: "0" },
+  ],
+  isBinding: true,
+  floor: { epoch: 1, offset: 500 },
+};
+
 export class OneNode {
   readonly machine: ClusterMachine;
   /** Number of keys in each slot. */
@@ -36,11 +51,12 @@ export class OneNode {
   wallOffsetMs = 0;
   effects: ClusterEffect[] = [];
 
-  constructor(text = "", options: Partial<ClusterOptions> = {}) {
+  constructor(text = "", options: Partial<ClusterOptions> = {}, view: Partial<KeyspaceView> = {}) {
     const random = new Random(1);
     const keyspace = {
       countKeysInSlot: (slot: number) => this.keys.get(slot) ?? 0,
       isEmpty: () => this.keys.size === 0,
+      ...view,
     };
     const all = { ...DEFAULT_OPTIONS, port: 7001, busPort: 17_001, ...options };
     this.machine = createMachine(

@@ -5,10 +5,12 @@ import { emptyBitmap } from "../../../src/base/slot-bitmap.ts";
 import { encodeMessage } from "../../../src/cluster/bus/codec.ts";
 import { FrameDecoder, UNKNOWN_PEER_FRAME_LIMIT } from "../../../src/cluster/bus/frames.ts";
 import type { Body, BusMessage, GossipEntry, Header } from "../../../src/cluster/bus/message.ts";
+import { encodeOwnMessage } from "../../../src/cluster/bus/own-messages.ts";
 import { formatNodesConf, parseNodesConf } from "../../../src/cluster/nodes-conf.ts";
 import { describeInfo } from "../../../src/cluster/requests/replies.ts";
+import type { ShardRecord } from "../../../src/cluster/state/in-sync.ts";
 import { feed } from "../../support/bus/frames.ts";
-import { B, OneNode, THREE_MASTERS } from "./one-node.ts";
+import { B, OneNode, RECORD, THREE_MASTERS } from "./one-node.ts";
 
 // The test of the node table's limit creates thousands of nodes, which is slow on a busy machine.
 setDefaultTimeout(30_000);
@@ -49,6 +51,9 @@ const ping = (gossip: readonly GossipEntry[] = [], hostname?: string): Body => (
   extensions: hostname === undefined ? {} : { hostname },
 });
 
+const record = (change: Partial<ShardRecord>): Body =>
+  encodeOwnMessage({ type: "record", record: { ...RECORD, ...change }, voters: undefined });
+
 /** Delivers a message through the codec, on an inbound link from B. */
 function receive(node: OneNode, header: Partial<Header>, body: Body): void {
   node.machine.step({ type: "accepted", link: -1, localIp: "10.0.0.1", remoteIp: "10.0.0.2" }, node.nowMs);
@@ -76,6 +81,20 @@ describe("a packet is rejected if its", () => {
     ["bus port is 0", { busPort: 0 }, ping()],
     ["hostname has a comma", {}, ping([], "a,b")],
     ["hostname has an equals sign", {}, ping([], "shard-id=1")],
+    ["own message is malformed", {}, record({ master: "x" })],
+    ["record is ahead of the sender's epoch", {}, record({ epoch: 4 })],
+    ["record has a floor ahead of the sender's epoch", {}, record({ floor: { epoch: 4, offset: 0 } })],
+    ["record has a version that cannot grow", {}, record({ version: 10 ** 14 - 1 })],
+    [
+      "voter sets are ahead of the sender's epoch",
+      {},
+      encodeOwnMessage({ type: "record", record: RECORD, voters: { epoch: 4, version: 0, sets: [] } }),
+    ],
+    [
+      "request for a promise is ahead of the sender's epoch",
+      {},
+      encodeOwnMessage({ type: "promiseRequest", record: RECORD, epoch: 4 }),
+    ],
   ])("%s", (_, header, body) => {
     const node = new OneNode(THREE_MASTERS);
     const before = formatNodesConf(node.state);
@@ -86,6 +105,14 @@ describe("a packet is rejected if its", () => {
     expect(node.cluster("bumpepoch")).toBe("BUMPED 4");
     expect(parseNodesConf(formatNodesConf(node.state)).currentEpoch).toBe(4);
   });
+});
+
+test("a record with the sender's epoch is saved", () => {
+  const node = new OneNode(THREE_MASTERS);
+  const change = { epoch: 3, floor: { epoch: 3, offset: 0 } };
+  receive(node, {}, record(change));
+  const saved = parseNodesConf(formatNodesConf(node.state));
+  expect(saved.shards?.get(RECORD.shardId)?.record).toEqual({ ...RECORD, ...change });
 });
 
 test("a packet of an unknown type is counted, and its link stays open", () => {
