@@ -14,6 +14,9 @@ const SEEDS = variants([1, 2, 3], 0);
  */
 const TIMING_FIELDS = / \d+ \d+ (\d+) (?:dis)?connected/g;
 
+/** Matches the variables of the in-sync lists, which a redis-server does not have. */
+const IN_SYNC_VARIABLES = / (?:record|voters)-\S+ \d+/g;
+
 /**
  * Runs a scenario with a broken link, a one-way partition and a master crash. Returns each node's final
  * nodes.conf and the total bytes sent.
@@ -30,7 +33,9 @@ function runScenario(seed: number, compact: boolean | undefined): { end: readonl
   world.restart("m0");
   world.runUntil("agreed", 30_000);
   world.run(10_000);
-  const end = world.nodes.map(({ machine }) => formatNodesConf(machine.state).replace(TIMING_FIELDS, " $1"));
+  const end = world.nodes.map(({ machine }) =>
+    formatNodesConf(machine.state).replace(TIMING_FIELDS, " $1").replace(IN_SYNC_VARIABLES, ""),
+  );
   return { end: end.map((text) => text.split("\n").toSorted().join("\n")), bytes: world.sentBytes };
 }
 

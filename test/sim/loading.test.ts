@@ -51,8 +51,10 @@ test("a replaced master becomes a replica after loading and never serves its for
   }
 });
 
-test("a replica starts an election only after it has finished loading", () => {
-  const world = new World({ seed: 1, masters: 3, replicas: 3 });
+// Under the default rules, a restarted replica is no candidate at all.
+test("with async-replication, a replica starts an election only after it has finished loading", () => {
+  const options = { isAsync: true, validityFactor: 0 };
+  const world = new World({ seed: 1, masters: 3, replicas: 3, options });
   world.crash("r0");
   world.restart("r0", true);
   world.run(1000);

@@ -121,12 +121,16 @@ describe("replication offsets that do not reflect the data", () => {
     return world;
   }
 
-  test("CLUSTER FAILOVER is refused on a replica that has never synchronized, unless it is forced", () => {
-    const world = withEmptyReplica();
+  test("CLUSTER FAILOVER is refused on a replica that has never synchronized, and only TAKEOVER promotes it", () => {
+    const world = withEmptyReplica({ allowReplicaMigration: false });
     expect(world.ask("r1", { type: "failover", how: "normal" })).toEqual({
       error: expect.stringContaining("has not synchronized"),
     });
-    promote(world, "r1");
+    world.must("r1", { type: "failover", how: "force" });
+    world.run(6000);
+    expect(world.ownerOf(SLOT)).toBe("m0");
+    world.must("r1", { type: "failover", how: "takeover" });
+    world.runUntil(() => world.ownerOf(SLOT) === "r1", LIMIT_MS);
   });
 
   test("a manual failover times out if the replica's offset belongs to another history", () => {

@@ -5,6 +5,7 @@ import type { BusMessage, NodeId } from "../../src/cluster/bus/message.ts";
 import type { ClusterMachine } from "../../src/cluster/machine.ts";
 import type { NodesConf } from "../../src/cluster/nodes-conf.ts";
 import type { ClusterState } from "../../src/cluster/state.ts";
+import { NO_EPOCH } from "../../src/log/position.ts";
 import { Subscribers } from "./subscribers.ts";
 import type { SimConnection } from "./network.ts";
 
@@ -39,7 +40,10 @@ export class SimNode {
   clockShiftMs = 0;
   /** Maximum random delay added to each incoming bus message and each tick. */
   lagMs = 0;
-  /** False to support only Redis's bus format, like a redis-server. A change applies at the next start. */
+  /**
+   * False to act like a redis-server, which supports only Redis's bus format and has no in-sync list. A change applies
+   * at the next start.
+   */
   supportsCompact = true;
   /** The number of keys in each slot that has any. Tests set the numbers, and they survive a crash. */
   readonly keys = new Map<number, number>();
@@ -49,6 +53,13 @@ export class SimNode {
   pausedEvents: (() => void)[] | undefined;
   /** The replication offset. Tests set it on a master. */
   offset = 0;
+  /** The epoch of the data's position. Like the offset, it survives a crash. */
+  dataEpoch = NO_EPOCH;
+  /** Undefined from a change of shard until the first sync. */
+  session: string | undefined;
+  #sessionCount = 0;
+  /** Master: the latest acknowledgement on each replication link, by the replica's ID. */
+  readonly acks = new Map<NodeId, { readonly node: SimNode; readonly atMs: number }>();
   following: NodeId | undefined;
   /** The link to the master. Connecting takes one tick. */
   link: "down" | "connecting" | "up" = "down";
@@ -81,6 +92,15 @@ export class SimNode {
     public port: number,
   ) {
     this.origin = name;
+  }
+
+  beginSession(): void {
+    this.session = (++this.#sessionCount).toString(16);
+  }
+
+  syncFrom({ offset, dataEpoch, origin }: SimNode): void {
+    [this.offset, this.dataEpoch, this.origin] = [offset, dataEpoch, origin];
+    if (this.session === undefined) this.beginSession();
   }
 
   get state(): Readonly<ClusterState> {

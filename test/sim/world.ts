@@ -6,18 +6,20 @@
 // Masters are named m0, m1, …, replicas r0, r1, … (assigned to the masters round-robin) and spares s0, s1, ….
 import { type BusHandlers, ClusterBus, type NodeEffect, TICK_MS } from "../../src/cluster/bus/bus.ts";
 import type { ClusterEvent } from "../../src/cluster/events.ts";
+import { ownRecord } from "../../src/cluster/failover/in-sync/records.ts";
 import { createMachine } from "../../src/cluster/machine.ts";
 import type { NodeId } from "../../src/cluster/bus/message.ts";
 import { isReplica } from "../../src/cluster/node.ts";
 import { formatNodesConf, parseNodesConf, type NodesConf } from "../../src/cluster/nodes-conf.ts";
-import { DEFAULT_OPTIONS, type ClusterOptions } from "../../src/cluster/options.ts";
+import { DEFAULT_OPTIONS, type ClusterOptions, type KeyspaceView } from "../../src/cluster/options.ts";
 import { saveFailedError, type Answer, type ClusterRequest } from "../../src/cluster/requests/request.ts";
 import { NOTHING_REPLICATED } from "../../src/cluster/state.ts";
+import { NO_EPOCH } from "../../src/log/position.ts";
 import { Random } from "../support/random.ts";
 import { findDisagreement } from "./agreement.ts";
 import { EventQueue } from "./event-queue.ts";
 import { Invariants } from "./invariants.ts";
-import { pollMasterLink } from "./master-link.ts";
+import { hasJoinedList, pollMasterLink, progressOf } from "./master-link.ts";
 import { SimNode } from "./sim-node.ts";
 import type { WorldContext } from "./world-context.ts";
 import { Transcript } from "./transcript.ts";
@@ -51,7 +53,7 @@ export interface WorldOptions {
   readonly options?: Partial<ClusterOptions>;
   /**
    * True if all nodes support slotmesh's compact bus format, false if no node does. Default: every fourth
-   * node supports only Redis's format.
+   * node acts like a redis-server (see `SimNode.supportsCompact`).
    */
   readonly compact?: boolean;
 }
@@ -91,11 +93,13 @@ export class World implements WorldContext {
       node.masterSeenAtMs = 0; // start as a replica that has already synchronized
       this.feed(node, {
         type: "replication",
-        facts: { ...NOTHING_REPLICATED, masterLastSeenAtMs: START_MS },
+        facts: { ...NOTHING_REPLICATED, masterLastSeenAtMs: START_MS, session: node.session },
       });
       node.origin = this.nameOf(myself.masterId ?? undefined)!;
     }
-    if (saved !== undefined) this.runUntil("agreed", 10_000);
+    if (saved === undefined) return;
+    this.runUntil(() => this.areListsComplete(), 10_000);
+    this.runUntil("agreed", 10_000);
   }
 
   node(name: string): SimNode {
@@ -167,6 +171,20 @@ export class World implements WorldContext {
     return findDisagreement(this.nodes.filter((node) => node.running));
   }
 
+  /** Returns true if every running replica of a running master is connected, and listed if it may be. */
+  areListsComplete(): boolean {
+    return this.nodes.every((node) => {
+      const master = node.running ? this.#masterOf(node) : undefined;
+      return master === undefined || hasJoinedList(node, master);
+    });
+  }
+
+  #masterOf({ following }: SimNode): SimNode | undefined {
+    return following === undefined
+      ? undefined
+      : this.nodes.find((one) => one.running && one.id === following);
+  }
+
   ownerOf(slot: number): string | undefined {
     const owners = new Set(
       this.nodes.filter((n) => n.running).map((n) => this.nameOf(n.machine.state.slots.owner(slot)?.id)),
@@ -216,7 +234,7 @@ export class World implements WorldContext {
     node.running = false;
     node.pausedEvents = undefined;
     node.incarnation++;
-    node.link = "down";
+    this.#closeReplicationLinks(node);
     node.writesPaused = false;
     this.network.dropAll(node, isPowerFailure);
   }
@@ -339,6 +357,7 @@ export class World implements WorldContext {
       busPort: node.port + 10_000,
       nodeTimeoutMs: this.config.nodeTimeoutMs ?? 2000,
       ...this.config.options,
+      ...(!node.supportsCompact && { isAsync: true }),
     };
   }
 
@@ -347,18 +366,27 @@ export class World implements WorldContext {
     node.incarnation++;
     node.following = undefined;
     node.masterSeenAtMs = undefined;
-    const view = {
+    node.beginSession();
+    const view: KeyspaceView = {
       countKeysInSlot: (slot: number) => node.keys.get(slot) ?? 0,
       isEmpty: () => node.keys.size === 0,
       isDurable: () => true,
       replicationOffset: () => node.offset,
+      dataPosition: () =>
+        node.supportsCompact
+          ? { epoch: node.dataEpoch, offset: node.offset, hasKeys: node.keys.size > 0 }
+          : undefined,
+      replicaProgress: (id) => progressOf(node, id, this.nowMs),
       interest: () => node.subscribers.interest,
     };
     const random = seeded(Math.floor(this.random() * 2 ** 32));
     const nowMs = this.clockOf(node);
     const machine = createMachine(saved, random, this.#options(node), view, nowMs);
-    node.machine = new WatchedMachine(machine, node.outgoing, (message, deferredCollisions) =>
-      this.invariants.onMessage(node, message, deferredCollisions),
+    node.machine = new WatchedMachine(
+      machine,
+      node.outgoing,
+      (message, deferredCollisions) => this.invariants.onMessage(node, message, deferredCollisions),
+      !node.supportsCompact,
     );
     node.epochSeen = 0;
     const handlers: BusHandlers = {
@@ -367,6 +395,7 @@ export class World implements WorldContext {
     };
     node.bus = new ClusterBus(node.machine, this.network.transportOf(node), handlers, node.supportsCompact);
     node.bus.perform(node.machine.start(nowMs));
+    node.bus.feed({ type: "replication", facts: { ...NOTHING_REPLICATED, session: node.session } });
     this.invariants.onStep(node);
     this.#tick(node, node.incarnation, this.random() * TICK_MS);
   }
@@ -395,16 +424,20 @@ export class World implements WorldContext {
    */
   #reportReplication(node: SimNode): void {
     if (!node.isResponsive) return;
-    const { following } = node;
-    const master =
-      following === undefined ? undefined : this.nodes.find((one) => one.running && one.id === following);
+    const master = this.#masterOf(node);
     const isReachable = master !== undefined && this.network.areConnected(node, master);
     const facts = pollMasterLink(node, isReachable ? master : undefined, this.nowMs, this.clockOf(node));
-    const { offset, masterLinkUp, writesPaused } = node.machine.state.replication;
+    const { offset, masterLinkUp, session, writesPaused } = node.machine.state.replication;
     const isAsBefore =
       facts.offset === offset && facts.masterLinkUp === masterLinkUp && facts.writesPaused === writesPaused;
-    if (isAsBefore && (masterLinkUp || following === undefined)) return;
+    if (isAsBefore && facts.session === session && (masterLinkUp || node.following === undefined)) return;
     this.feed(node, { type: "replication", facts });
+  }
+
+  #closeReplicationLinks(node: SimNode): void {
+    this.#masterOf(node)?.acks.delete(node.id);
+    node.acks.clear();
+    node.link = "down";
   }
 
   clockOf(node: SimNode): number {
@@ -441,16 +474,21 @@ export class World implements WorldContext {
   #execute(node: SimNode, effect: NodeEffect): void {
     switch (effect.type) {
       case "replicateFrom":
+        this.#closeReplicationLinks(node);
         node.following = effect.node;
-        node.link = "down";
         if (effect.sharesHistory) return;
-        node.masterSeenAtMs = undefined;
-        node.offset = 0;
+        node.masterSeenAtMs = node.session = undefined;
+        [node.dataEpoch, node.offset] = [NO_EPOCH, 0];
         return;
       case "promote":
         this.invariants.onPromoted(node, node.following);
+        this.#closeReplicationLinks(node);
         node.following = undefined;
-        node.link = "down";
+        if (node.session === undefined) node.beginSession();
+        return;
+      case "listChanged":
+        if (node.state.term !== undefined && node.supportsCompact)
+          node.dataEpoch = ownRecord(node.state)!.epoch;
         return;
       case "emptyKeyspace":
         node.origin = node.name;
@@ -475,7 +513,6 @@ export class World implements WorldContext {
       case "resolve":
         return this.feed(node, { type: "resolved", name: effect.name, ips: [] });
       case "disownSlotKeys":
-      case "listChanged":
       case "handoverStarted":
       case "handoverReady":
       case "handoverEnded":
