@@ -13,13 +13,15 @@ import type { ClusterEffect, ClusterEvent } from "../../src/cluster/events.ts";
 import { createMachine, type ClusterMachine } from "../../src/cluster/machine.ts";
 import { isMaster } from "../../src/cluster/node.ts";
 import { parseNodesConf } from "../../src/cluster/nodes-conf.ts";
-import { DEFAULT_OPTIONS } from "../../src/cluster/options.ts";
+import { DEFAULT_OPTIONS, type KeyspaceView } from "../../src/cluster/options.ts";
 import type { ClusterRequest } from "../../src/cluster/requests/request.ts";
 import { Random } from "../../test/support/random.ts";
 import { EventQueue } from "../../test/sim/event-queue.ts";
 
 const SLOT_COUNT = 16_384;
 const START_MS = 1_700_000_000_000;
+/** No node restarts, so each has only one session. */
+const SESSION = "1";
 /** One-way network delay. */
 const DELAY_MS = 1;
 /** Initial connections are spread over this period, so that the messages in flight fit in memory. */
@@ -81,6 +83,8 @@ class Meter {
 export class Node {
   isRunning = true;
   following: NodeId | undefined;
+  /** The IDs of the nodes with a replication link to this node. */
+  readonly replicas = new Set<NodeId>();
   readonly ends = new Map<LinkId, End>();
   lastInbound = 0;
   readonly waiting: ClusterEvent[] = [];
@@ -116,13 +120,18 @@ export class LargeCluster {
     const random = new Random(index);
     const ip = ipOf(index);
     const options = { ...DEFAULT_OPTIONS, nodeTimeoutMs: this.nodeTimeoutMs, announceIp: ip };
-    const keyspace = { countKeysInSlot: () => 0, isEmpty: () => true };
+    const keyspace: KeyspaceView = {
+      countKeysInSlot: () => 0,
+      isEmpty: () => true,
+      replicaProgress: (id) => (node.replicas.has(id) ? { session: SESSION, phase: "inSync" } : undefined),
+    };
     const nowMs = START_MS + this.nowMs;
     const machine = createMachine(parseNodesConf(conf), () => random.unit(), options, keyspace, nowMs);
-    const node = new Node(machine, ip);
+    const node: Node = new Node(machine, ip);
     this.nodes.push(node);
     this.#byIp.set(ip, node);
     this.#execute(node, machine.start(nowMs));
+    this.#reportReplication(node, false);
     this.#tick(node, random.unit() * TICK_MS);
     return node;
   }
@@ -174,6 +183,7 @@ export class LargeCluster {
   /** Kills a node: its connections close and new connections to it are refused. */
   kill(node: Node): void {
     node.isRunning = false;
+    for (const other of this.nodes) other.replicas.delete(node.machine.state.myself.id);
     for (const end of node.ends.values()) this.#close(end);
     for (const replica of this.running)
       if (replica.following === node.machine.state.myself.id) this.#reportReplication(replica, false);
@@ -235,17 +245,20 @@ export class LargeCluster {
         if (end !== undefined) this.#close(end);
       } else if (effect.type === "replicateFrom") {
         node.following = effect.node;
-        this.#later(DELAY_MS, () => this.#reportReplication(node, true));
+        this.#later(DELAY_MS, () => {
+          this.#byIp.get(effect.ip)!.replicas.add(node.machine.state.myself.id);
+          this.#reportReplication(node, true);
+        });
       } else if (effect.type === "promote") node.following = undefined;
     }
   }
 
-  /** Reports the state of the replication link to a replica's state machine. */
+  /** Reports the state of the replication link to a node's state machine. */
   #reportReplication(node: Node, masterLinkUp: boolean): void {
     const masterLastSeenAtMs = START_MS + this.nowMs;
     this.#feed(node, {
       type: "replication",
-      facts: { offset: 1, masterLinkUp, masterLastSeenAtMs, writesPaused: false },
+      facts: { offset: 1, masterLinkUp, masterLastSeenAtMs, writesPaused: false, session: SESSION },
     });
   }
 
@@ -257,9 +270,11 @@ export class LargeCluster {
     const isOffer = end.needsOffer && "gossip" in body;
     if (isOffer) end.needsOffer = false;
     node.listener?.(link, message, isOffer);
-    const delivered: BusMessage = isOffer
-      ? { header, body: { ...body, extensions: { ...body.extensions, readsCompact: true } } }
-      : message;
+    // Like the offer, every compact heartbeat shows that its sender is a slotmesh node.
+    const delivered: BusMessage =
+      "gossip" in body
+        ? { header, body: { ...body, extensions: { ...body.extensions, readsCompact: true } } }
+        : message;
     if (end.batch?.atMs === this.nowMs) {
       end.batch.messages.push(delivered);
       return;
