@@ -4,16 +4,16 @@ import { expect, test } from "bun:test";
 import { slotRanges } from "../../../src/base/slot-bitmap.ts";
 import { takeCheckpoint } from "../../../src/cluster/checkpoint.ts";
 import { type ClusterState, PersistedState } from "../../../src/cluster/state.ts";
-import { B, C, D, OneNode, THREE_MASTERS } from "./one-node.ts";
+import { B, C, OneNode, THREE_MASTERS } from "./one-node.ts";
 
-test("a rollback restores the epochs, the fence and the cluster's health", () => {
+test("a rollback restores the epochs, the master's status and the cluster's health", () => {
   const state = new OneNode(THREE_MASTERS).state as ClusterState;
   const before = { ...state };
   const restore = takeCheckpoint(state);
   state.currentEpoch++;
   state.transferEpoch = 7;
   state.isCurrent = !state.isCurrent;
-  state.fence = { candidates: new Map([[D, { untilEpoch: 9 }]]), inquireAtMs: 0, isOverdue: false };
+  state.status = { kind: "blocked" };
   restore();
   expect({ ...state }).toEqual(before);
 });

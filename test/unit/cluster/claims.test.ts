@@ -50,7 +50,7 @@ test("an epoch received during loading does not protect previously known slots",
   expect(node.state.slots.owner(1)?.id).toBe(C);
 });
 
-test("a master resolves an epoch collision only after its replica has given up the manual failover", () => {
+test("a master resolves an epoch collision only after the manual failover of its replica has timed out", () => {
   const node = new ScriptedNode(THREE_MASTERS.replace(`slave ${B}`, `slave ${A}`));
   node.runWithPongs(5000, []);
   const collide = (): number => {
@@ -60,8 +60,6 @@ test("a master resolves an epoch collision only after its replica has given up t
   node.receive(D, { type: "mfStart" });
   expect(collide()).toBe(1); // a new epoch would beat the claim of D, which may have been promoted
   node.runWithPongs(5300, [B]);
-  expect(collide()).toBe(1);
-  node.receiveExtension(D, "statusReply", `${node.nowMs} - -1 0 0`);
   expect(collide()).toBe(4);
 });
 

@@ -230,10 +230,10 @@ describe("a vote", () => {
           body.type === "authRequest" ? [header.currentEpoch] : [],
         );
     expect(asked()).toEqual([4, 4]); // the healthy master is asked last
-    node.receiveExtension(A, "deny", "4");
+    node.receiveOwn(A, { type: "deny", epoch: 4 });
     node.runWithPongs(300, []);
     expect(asked()).toEqual([]); // the two remaining masters can still form a majority
-    node.receiveExtension(C, "deny", "4");
+    node.receiveOwn(C, { type: "deny", epoch: 4 });
     node.runWithPongs(300, []);
     expect(asked()).toEqual([5, 5, 5]);
   });
@@ -242,8 +242,8 @@ describe("a vote", () => {
     const node = new ScriptedNode(AS_REPLICA);
     node.mustCluster("failover force");
     node.receive(A, { type: "authAck" }, { currentEpoch: 4 });
-    node.receiveExtension(A, "deny", "4");
-    node.receiveExtension(C, "deny", "4");
+    node.receiveOwn(A, { type: "deny", epoch: 4 });
+    node.receiveOwn(C, { type: "deny", epoch: 4 });
     node.runWithPongs(300, []);
     node.receive(B, { type: "authAck" }, { currentEpoch: 4 });
     expect(isMaster(node.state.myself)).toBe(true);

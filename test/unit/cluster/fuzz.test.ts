@@ -1,13 +1,20 @@
 // Fuzzes the cluster state machine with well-formed but nonsensical messages, out-of-order events and badly
 // timed requests. The state machine must not throw, and its state must stay consistent.
 import { expect, test } from "bun:test";
+import { byteText, bytesOf } from "../../../src/base/byte-text.ts";
+import { PROTOCOL_LEVEL } from "../../../src/base/protocol-level.ts";
 import type { ClusterEvent } from "../../../src/cluster/events.ts";
 import type { Body, GossipEntry, Header } from "../../../src/cluster/bus/message.ts";
+import { encodeOwnMessage, type OwnMessage } from "../../../src/cluster/bus/own-messages.ts";
+import { ownRecord } from "../../../src/cluster/failover/in-sync/records.ts";
 import { formatNodesConf, parseNodesConf } from "../../../src/cluster/nodes-conf.ts";
+import type { KeyspaceView } from "../../../src/cluster/options.ts";
 import type { ClusterRequest } from "../../../src/cluster/requests/request.ts";
+import type { ShardRecord } from "../../../src/cluster/state/in-sync.ts";
 import { pickSeed, Random } from "../../support/random.ts";
 import { repetitions } from "../../support/repetitions.ts";
-import { A, B, C, D, OneNode, THREE_MASTERS } from "./one-node.ts";
+import { A, AS_REPLICA, B, C, D, OneNode, THREE_MASTERS } from "./one-node.ts";
+import { ScriptedNode } from "./scripted-node.ts";
 
 const RUNS = repetitions(8, 40);
 const EVENTS = 400;
@@ -49,6 +56,49 @@ function gossip(random: Random): GossipEntry[] {
     busPort: random.below(65_536),
     flags: random.below(1024),
   }));
+}
+
+const DAMAGED_NUMBERS = ["", "-1", "x", "9".repeat(16), "9".repeat(400)];
+const SESSIONS = ["0", "1", "2"];
+const subset = (random: Random): string[] => IDS.filter(() => random.chance(0.5));
+
+/** Returns a small number, or rarely the greatest one that has this many digits. */
+const number = (random: Random, digits: number): number =>
+  random.chance(0.05) ? Number("9".repeat(digits)) : random.below(4);
+
+/** Returns a message of the in-sync protocol that is likely to concern the node's shard and its present record. */
+function inSyncMessage(random: Random, { state }: OneNode): Body {
+  const epoch = (): number => Math.max(0, state.currentEpoch - random.below(3));
+  const position = { epoch: random.between(-1, 3), offset: number(random, 15) };
+  const invented: ShardRecord = {
+    shardId: random.chance(0.7) ? state.shardIdOf(state.myself) : random.pick(IDS),
+    epoch: epoch(),
+    version: number(random, 14),
+    master: random.pick(IDS),
+    list: subset(random).map((id) => ({ id, session: random.pick(SESSIONS) })),
+    isBinding: random.chance(0.8),
+    floor: position,
+  };
+  const record = (random.chance(0.8) ? ownRecord(state) : undefined) ?? invented;
+  const sets = Array.from({ length: random.below(3) }, () => subset(random));
+  const voters = random.chance(0.7) ? { ...random.pick([record, invented]), sets } : undefined;
+  const [isPromised, hasVoters] = [random.chance(0.8), random.chance(0.8)];
+  const message = encodeOwnMessage(
+    random.pick<OwnMessage>([
+      { type: "record", record, voters },
+      { type: "promiseRequest", record, epoch: epoch() },
+      { type: "recordReply", record, promisedEpoch: epoch(), isPromised, hasVoters },
+      { type: "recordReply", record, promisedEpoch: 0, isPromised, hasVoters },
+      { type: "statusRequest", shardId: record.shardId },
+      { type: "statusReply", stamp: record, position, session: random.pick(SESSIONS) },
+      { type: "takeOver" },
+      { type: "nomination", stamp: record, position },
+    ]),
+  );
+  if (random.chance(0.8)) return message;
+  const damage = (digits: string): string => (random.chance(0.2) ? random.pick(DAMAGED_NUMBERS) : digits);
+  const payload = bytesOf(byteText(message.payload).replaceAll(/\b\d{1,15}\b/g, damage));
+  return { ...message, kind: random.chance(0.8) ? message.kind : random.below(28), payload };
 }
 
 function body(random: Random): Body {
@@ -96,6 +146,8 @@ function facts(random: Random): Extract<ClusterEvent, { type: "replication" }>["
     masterLinkUp: random.chance(0.5),
     masterLastSeenAtMs: random.below(2 ** 40),
     writesPaused: random.chance(0.5),
+    session: random.chance(0.8) ? random.pick(SESSIONS) : undefined,
+    ...(random.chance(0.1) && { isDiskFailing: true }),
   };
 }
 
@@ -144,8 +196,9 @@ function check(node: OneNode): void {
 }
 
 const first = pickSeed();
+const SEEDS = Array.from({ length: RUNS }, (_, i) => first + i);
 
-test.each(Array.from({ length: RUNS }, (_, i) => first + i))("seed %d", (seed) => {
+test.each(SEEDS)("seed %d", (seed) => {
   const random = new Random(seed);
   const node = new OneNode(random.chance(0.7) ? THREE_MASTERS : "", { nodeTimeoutMs: 1000 });
   const links = new Set<number>();
@@ -165,6 +218,42 @@ test.each(Array.from({ length: RUNS }, (_, i) => first + i))("seed %d", (seed) =
       if (effect.type === "emptyKeyspace") node.keys.clear();
     }
     if (n % 10 === 0) check(node);
+  }
+  check(node);
+});
+
+test.each(SEEDS)("in-sync messages from known peers, seed %d", (seed) => {
+  const random = new Random(seed);
+  const conf = random.pick([AS_REPLICA, THREE_MASTERS.replace(`slave ${B}`, `slave ${A}`)]);
+  const view: Partial<KeyspaceView> = {
+    dataPosition: () => ({ epoch: random.below(4), offset: random.below(4), hasKeys: true }),
+    replicaProgress: () => (random.chance(0.9) ? { session: "1", phase: "inSync" } : undefined),
+  };
+  const node = new ScriptedNode(conf, { writeAcks: random.below(2) }, view);
+  const { state } = node;
+  for (let n = 0; n < 2 * EVENTS && state.nodes.size > 1; n++) {
+    const { id, ip } = random.pick(state.peers());
+    const deliver = (content: Body, change: Partial<Header> = {}): void => {
+      const link = -100 - n;
+      node.feed({ type: "accepted", link, localIp: "10.0.0.1", remoteIp: ip });
+      node.feed({ type: "received", link, message: { header: node.header(id, change), body: content } });
+    };
+    const shardId = random.pick([state.shardIdOf(state.myself), ...IDS]);
+    const attributes = { shardId, ...(random.chance(0.7) && { protocolLevel: PROTOCOL_LEVEL }) };
+    const ping: Body = { type: "ping", gossip: [], extensions: { attributes } };
+    const currentEpoch = state.currentEpoch + 1;
+    const claim = { master: null, slots: random.pick(state.nodes.all).slots.slice() };
+    random.weighted([
+      [40, () => deliver(inSyncMessage(random, node))],
+      [4, () => deliver(ping)],
+      [1, () => deliver(ping, { ...claim, currentEpoch, configEpoch: currentEpoch })],
+      [4, () => deliver(body(random))],
+      [10, () => node.runWithPongs(100, [])],
+      [2, () => void node.feed({ type: "replication", facts: facts(random) })],
+      [1, () => void node.ask(request(random))],
+    ]);
+    node.linkAll();
+    parseNodesConf(formatNodesConf(state));
   }
   check(node);
 });

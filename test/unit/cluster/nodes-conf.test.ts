@@ -50,6 +50,38 @@ test("fields that newer Redis versions add after the hostname are ignored", () =
   expect(formatNodesConf(load(newer).state)).toBe(FILE);
 });
 
+const withVariables = (text: string): string => `${FILE.trimEnd()} ${text}\n`;
+const RECORD = `record-${C}-4-2-${B}-binding-3.700-${B}.1f-${C}.0`;
+
+test("the records, promises and voter sets of the shards survive a restart", () => {
+  const file = withVariables(
+    `${RECORD} 5 voters-${C}-4-2-${A}.${B}-${A} 1 record-${B}-1-0-${A}-advisory-.0 0`,
+  );
+  const { state } = load(file);
+  expect(state.shards.get(C)).toMatchObject({
+    record: { epoch: 4, version: 2, master: B },
+    promisedEpoch: 5,
+    voters: { sets: [[A, B], [A]] },
+  });
+  expect(formatNodesConf(state)).toBe(file);
+});
+
+test.each([`${RECORD}-x 5`, `${RECORD} -1`, `voters-${C}-4-2-${A} 1`, `${RECORD} 5 voters-${C}-4-2-x 1`])(
+  "a damaged record or voter set is rejected: %#",
+  (text) => expect(() => parseNodesConf(withVariables(text))).toThrow(NodesConfError),
+);
+
+test.each([
+  `rivals ${B},${C}`,
+  `fenced-${B} 4`,
+  `revoked-${B} 4`,
+  `yielded-${C} 1`,
+  "durable-1a81d4b6 1",
+  "formerMasterEpoch 2",
+])("a variable of an earlier format is skipped: %s", (text) => {
+  expect(formatNodesConf(load(withVariables(text)).state)).toBe(FILE);
+});
+
 test("an address may be IPv6 and may omit the bus port", () => {
   const [node] = parseNodesConf(`${A} fe80::1:7001 myself,master - 0 0 0 connected\n${VARS}`).nodes;
   expect(node).toMatchObject({ ip: "fe80::1", port: 7001, busPort: 17_001 });

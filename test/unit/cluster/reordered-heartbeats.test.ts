@@ -116,7 +116,7 @@ describe("a demotion that arrives before the new owner's claim", () => {
 
   test("is applied at once by a node that must confirm its majority", () => {
     const node = servingNode(THREE_MASTERS);
-    node.receiveExtension(C, "voteNotice", `${D} 1000`);
+    node.runWithPongs(2000, [B, C]);
     expect(node.state.ok).toBe(false);
     node.receive(B, pong([]), asReplica(D, 4));
     expect(node.state.nodes.get(B)!.masterId).toBe(D);

@@ -1,19 +1,17 @@
 // Test fixture: one cluster state machine whose peers are scripted by the test, so that a test can trigger
 // any single decision.
-import { byteText, bytesOf } from "../../../src/base/byte-text.ts";
 import type { Body, GossipEntry, Header } from "../../../src/cluster/bus/message.ts";
-import { KINDS } from "../../../src/cluster/bus/own-messages.ts";
+import {
+  decodeOwnMessage,
+  encodeOwnMessage,
+  type OwnMessage,
+} from "../../../src/cluster/bus/own-messages.ts";
 import type { ClusterEffect } from "../../../src/cluster/events.ts";
 import { hasFailed, isSuspected } from "../../../src/cluster/node.ts";
-import type { ClusterOptions } from "../../../src/cluster/options.ts";
+import type { ClusterOptions, KeyspaceView } from "../../../src/cluster/options.ts";
 import { OneNode } from "./one-node.ts";
 
 const TIMEOUT_MS = 1000;
-
-interface SentMessage {
-  readonly to: string | undefined;
-  readonly text: string;
-}
 
 /**
  * A node with an inbound and an outbound link to every known peer. Tests deliver messages on behalf of the
@@ -22,8 +20,8 @@ interface SentMessage {
 export class ScriptedNode extends OneNode {
   readonly #inbound = new Map<string, number>();
 
-  constructor(text: string, options: Partial<ClusterOptions> = {}) {
-    super(text, { nodeTimeoutMs: TIMEOUT_MS, ...options });
+  constructor(text: string, options: Partial<ClusterOptions> = {}, view: Partial<KeyspaceView> = {}) {
+    super(text, { nodeTimeoutMs: TIMEOUT_MS, ...options }, view);
     const outbound = this.effects.filter((effect) => effect.type === "connect");
     this.linkAll();
     for (const [i, { node, link }] of outbound.entries()) {
@@ -66,20 +64,21 @@ export class ScriptedNode extends OneNode {
     return this.feed({ type: "received", link: this.#inbound.get(id)!, message });
   }
 
-  /** Delivers a slotmesh-specific message (a MODULE packet) from a peer. */
-  receiveExtension(from: string, kind: keyof typeof KINDS, text: string, change: Partial<Header> = {}): void {
-    const payload = bytesOf(text);
-    this.receive(from, { type: "module", moduleId: bytesOf("slotmesh"), kind: KINDS[kind], payload }, change);
+  /** Delivers one of slotmesh's own messages from a peer. */
+  receiveOwn(from: string, message: OwnMessage, change: Partial<Header> = {}): void {
+    this.receive(from, encodeOwnMessage(message), change);
   }
 
   /**
-   * Returns the slotmesh-specific messages of this kind that the node has sent since the last call. Also
-   * discards all other pending `send` effects.
+   * Returns the fields and the receiver of each own message of this type that the node has sent since the last call.
+   * Also discards all other pending `send` effects.
    */
-  takeExtensions(kind: keyof typeof KINDS): SentMessage[] {
+  takeOwn(type: OwnMessage["type"]): object[] {
     return this.take("send").flatMap(({ link, message: { body } }) => {
-      if (body.type !== "module" || body.kind !== KINDS[kind]) return [];
-      return [{ to: this.state.links.get(link)?.node?.id, text: byteText(body.payload) }];
+      const message = body.type === "module" ? decodeOwnMessage(body) : undefined;
+      if (typeof message !== "object" || message.type !== type) return [];
+      const { type: _, ...fields } = message;
+      return [{ to: this.state.links.get(link)?.node?.id, ...fields }];
     });
   }
 

@@ -312,6 +312,10 @@ describe("configuration at startup", () => {
     expect(failure(() => fromFile("cluster-enabled yes\nreplicaof 127.0.0.1 6379"))).toBe(
       "replicaof directive not allowed in cluster mode",
     );
+    const withAcks = (count: number) =>
+      fromFile(`cluster-enabled yes\nasync-replication yes\ncluster-write-acks ${count}`);
+    expect(failure(() => withAcks(1))).toContain("requires async-replication no");
+    expect(withAcks(0).flag("async-replication")).toBe(true);
     expect(failure(() => start(["--port", "60000"]))).toContain(
       "the cluster bus port (60000 + 10000) would exceed 65535",
     );

@@ -1,4 +1,4 @@
-// Tests the annotations that give a node's position for cluster-write-acks, in a file that a crash cuts anywhere.
+// Tests the annotations that give a node's position, in a file that a crash cuts anywhere.
 import { expect, test } from "bun:test";
 import { crc32a } from "../../../src/io/hash.ts";
 import { ackStateLines } from "../../../src/log/aof-ack-state.ts";
@@ -8,9 +8,9 @@ import { encodeRequest } from "../../../src/resp/encode.ts";
 
 const SET = encodeRequest(["SET", "key", "#ACKED:99\r\n"]);
 const [FIRST, SECOND, THIRD] = [
-  { text: "one list", offset: 10 },
-  { text: "one list", offset: 20 },
-  { text: "another list", offset: 30 },
+  { text: "one epoch", offset: 10 },
+  { text: "one epoch", offset: 20 },
+  { text: "another epoch", offset: 30 },
 ];
 
 function stateOf(bytes: Uint8Array) {

@@ -258,17 +258,3 @@ describe("RESET", () => {
     expect(describeNodes(node.state)).toContain(`${D} 10.0.0.4:7001@17001 myself,master - 0 1`);
   });
 });
-
-test.each([
-  [1, false, 1],
-  [1, true, 0],
-  [0, false, 0],
-])(
-  "with cluster-write-acks %d and own slots: %p, SETSLOT IMPORTING logs %d warnings",
-  (writeAcks, hasSlots, count) => {
-    const node = new OneNode(hasSlots ? THREE_MASTERS : THREE_MASTERS.replace(" 0-5460", ""), { writeAcks });
-    node.mustCluster(`setslot 6000 importing ${B}`);
-    const logs = node.effects.filter((effect) => effect.type === "log");
-    expect(logs.filter(({ text }) => text.includes("never failed over"))).toHaveLength(count);
-  },
-);

@@ -1,15 +1,12 @@
 // Tests epoch reservations: before the target of an atomic slot migration takes the slots, a majority of
 // masters must vote for the target's new epoch.
 import { describe, expect, test } from "bun:test";
-import { byteText } from "../../../../src/base/byte-text.ts";
 import { bitmapOf } from "../../../../src/base/slot-bitmap.ts";
 import { A, B, C, D, THREE_MASTERS } from "../one-node.ts";
 import { ScriptedNode } from "../scripted-node.ts";
 
 const SLOTS = [6000, 6001];
 const WAITING = { error: "ERR The masters have not voted yet" };
-
-const reservationText = (from: string, slots: readonly number[]): string => from + byteText(bitmapOf(slots));
 
 /**
  * Returns node A. Its peers are slotmesh nodes, except for the peers listed in `foreign`, which are
@@ -36,13 +33,13 @@ describe("a node that takes slots", () => {
     expect(reserve(node)).toEqual(WAITING);
     expect(node.effects[0]).toEqual({ type: "persist", sync: true });
     expect(node.state.lastVoteEpoch).toBe(4);
-    const asked = [B, C].map((to) => ({ to, text: reservationText(B, SLOTS) }));
-    expect(node.takeExtensions("reserve")).toEqual(asked);
+    const asked = [B, C].map((to) => ({ to, from: B, slots: bitmapOf(SLOTS) }));
+    expect(node.takeOwn("reserve")).toEqual(asked);
     expect(take(node, 4)).toEqual({ error: "EPOCH" });
-    node.receiveExtension(D, "grant", "4"); // a replica's vote does not count
-    node.receiveExtension(C, "grant", "3");
+    node.receiveOwn(D, { type: "grant", epoch: 4 }); // a replica's vote does not count
+    node.receiveOwn(C, { type: "grant", epoch: 3 });
     expect(node.take("epochReserved")).toEqual([]);
-    node.receiveExtension(C, "grant", "4");
+    node.receiveOwn(C, { type: "grant", epoch: 4 });
     expect(node.take("epochReserved").length).toBe(1);
     expect(reserve(node)).toEqual({ status: "4" });
     expect(take(node, 4)).toEqual({ status: "OK" });
@@ -55,12 +52,12 @@ describe("a node that takes slots", () => {
     reserve(node);
     node.runWithPongs(600, []);
     expect(reserve(node)).toEqual(WAITING);
-    node.receiveExtension(C, "grant", "4");
+    node.receiveOwn(C, { type: "grant", epoch: 4 });
     expect(reserve(node)).toEqual(WAITING);
-    node.receiveExtension(C, "grant", "5");
+    node.receiveOwn(C, { type: "grant", epoch: 5 });
     expect(reserve(node)).toEqual({ status: "5" });
     reserve(node, [7000]);
-    node.receiveExtension(C, "grant", "6");
+    node.receiveOwn(C, { type: "grant", epoch: 6 });
     expect(node.ask({ type: "takeSlots", slots: [7000], source: B, epoch: 6 })).toEqual({ status: "OK" });
     expect(take(node, 5)).toEqual({ error: "EPOCH" });
     expect(reserve(node)).toEqual(WAITING);
@@ -87,15 +84,15 @@ test("a node that takes slots back from a failed master yields to that master's 
   node.receive(C, { type: "fail", node: B });
   node.runWithPongs(2000, [B]);
   expect(reserve()).toEqual(WAITING);
-  expect(node.takeExtensions("reserve").length).toBe(1);
+  expect(node.takeOwn("reserve").length).toBe(1);
   node.receive(D, { type: "authRequest" }, { currentEpoch: 5 });
-  expect(node.takeExtensions("cancelReservation")).toEqual([{ to: C, text: "4" }]);
+  expect(node.takeOwn("cancelReservation")).toEqual([{ to: C, epoch: 4 }]);
   expect(node.state.lastVoteEpoch).toBe(5);
   expect(reserve()).toEqual(WAITING);
-  expect(node.takeExtensions("reserve")).toEqual([]);
+  expect(node.takeOwn("reserve")).toEqual([]);
   node.runWithPongs(2000, [B]); // the replica has not won its election
   expect(reserve()).toEqual(WAITING);
-  expect(node.takeExtensions("reserve").length).toBe(1);
+  expect(node.takeOwn("reserve").length).toBe(1);
 });
 
 describe("a master that is asked to vote for a reservation", () => {
@@ -105,11 +102,11 @@ describe("a master that is asked to vote for a reservation", () => {
    */
   function voteFor(node: ScriptedNode, from: string, slots: readonly number[], epoch = 4): boolean {
     node.effects = [];
-    node.receiveExtension(B, "reserve", reservationText(from, slots), { currentEpoch: epoch });
+    node.receiveOwn(B, { type: "reserve", from, slots: bitmapOf(slots) }, { currentEpoch: epoch });
     const isFirst = node.effects[0]?.type === "persist";
-    const granted = node.takeExtensions("grant");
+    const granted = node.takeOwn("grant");
     if (granted.length === 0) return false;
-    expect(granted).toEqual([{ to: B, text: String(epoch) }]);
+    expect(granted).toEqual([{ to: B, epoch }]);
     expect([isFirst, node.state.lastVoteEpoch]).toEqual([true, epoch]);
     return true;
   }
@@ -153,9 +150,8 @@ describe("a master that is asked to vote for a reservation", () => {
   test("refuses failover votes to a replica until every reservation for its master's slots has ended", () => {
     const node = start(THREE_MASTERS.replace(`slave ${B}`, `slave ${C}`));
     const ask = (from: string, epoch: number): void => {
-      node.receiveExtension(from, "reserve", reservationText(C, [from === A ? 11_000 : 11_001]), {
-        currentEpoch: epoch,
-      });
+      const slots = bitmapOf([from === A ? 11_000 : 11_001]);
+      node.receiveOwn(from, { type: "reserve", from: C, slots }, { currentEpoch: epoch });
     };
     const votesForReplica = (epoch: number): boolean => {
       node.take("send");
@@ -168,11 +164,11 @@ describe("a master that is asked to vote for a reservation", () => {
       error: "ERR The masters have not voted yet",
     });
     expect(votesForReplica(6)).toBe(false);
-    node.receiveExtension(B, "cancelReservation", "3");
+    node.receiveOwn(B, { type: "cancelReservation", epoch: 3 });
     node.must({ type: "cancelReservations", slots: [11_000], from: C });
-    expect(node.takeExtensions("cancelReservation")).toEqual([B, C].map((to) => ({ to, text: "5" })));
+    expect(node.takeOwn("cancelReservation")).toEqual([B, C].map((to) => ({ to, epoch: 5 })));
     expect(votesForReplica(6)).toBe(false);
-    node.receiveExtension(B, "cancelReservation", "4");
+    node.receiveOwn(B, { type: "cancelReservation", epoch: 4 });
     expect(votesForReplica(6)).toBe(true);
   });
 
@@ -181,11 +177,5 @@ describe("a master that is asked to vote for a reservation", () => {
     expect(voteFor(node, C, [0])).toBe(false);
     expect(voteFor(node, A, [11_000])).toBe(false);
     expect(voteFor(node, A, [0, 6000])).toBe(true);
-  });
-
-  test("ignores malformed requests", () => {
-    const node = start();
-    for (const text of ["", B, "x".repeat(2087), "x".repeat(5000)]) node.receiveExtension(B, "reserve", text);
-    expect(node.takeExtensions("grant")).toEqual([]);
   });
 });
