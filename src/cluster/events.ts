@@ -45,6 +45,8 @@ export type ClusterEvent =
   | { readonly type: "saveFailed"; readonly reason: string; readonly ofStep: boolean }
   /** nodes.conf was saved after an earlier failure. */
   | { readonly type: "saved" }
+  /** The node is about to exit cleanly. */
+  | { readonly type: "shutdown" }
   /** A new solo node serves its first request for keys (see address-check.ts). */
   | { readonly type: "used" }
   /** A channel or pattern got its first local subscriber. */

@@ -9,6 +9,7 @@
 // A "stall" is a period in which the local process did not run, for example because it was suspended. `step`
 // is the context of the event being handled (see step-context.ts).
 import { FLAG_FAIL, FLAG_PFAIL, type NodeId } from "./bus/message.ts";
+import { lists } from "./failover/in-sync/records.ts";
 import { cancelDelayedFail, broadcastFail } from "./gossip/fail-broadcast.ts";
 import { addNews } from "./gossip/heartbeats.ts";
 import {
@@ -89,19 +90,24 @@ export function suspectIfSilent(step: StepContext, node: ClusterNode): void {
 
 /**
  * Called when a peer's bus port refuses a connection, which means that the peer's process is not running.
- * With cluster-fast-fail, marks the peer PFAIL without waiting for the node timeout, if both conditions hold:
+ * With cluster-fast-fail, marks the peer PFAIL without waiting for the node timeout, if these conditions hold:
  * 1. The peer has sent data since the local process started. A peer that has sent nothing may still be
  *    starting up.
  * 2. The peer has a healthy replica that has data and may replace it. Without such a replica, only a restart
- *    of the peer ends the outage. FAIL would then make the outage longer, because a master stays FAIL for the
- *    whole time window even if it restarts at once.
+ *    of the peer ends the outage.
+ * 3. With `crash`: the peer has not announced a shutdown, and that replica is in its in-sync list. An early election
+ *    under Redis's rules could lose writes that a restart would have kept.
  */
 export function suspectIfDead(step: StepContext, node: ClusterNode): void {
   const { state } = step;
-  if (!state.options.fastFail || node.dataReceivedAtMs === 0 || isSuspectedOrFailed(node)) return;
+  const { fastFail } = state.options;
+  if (fastFail === "no" || node.dataReceivedAtMs === 0 || isSuspectedOrFailed(node)) return;
   const mayReplace = (replica: ClusterNode): boolean =>
     replica.replicationOffset > 0 && !isSuspectedOrFailed(replica) && !isBarredFromFailover(replica);
-  if (state.replicasOf(node).some(mayReplace)) suspect(step, node);
+  const record = state.shards.get(state.shardIdOf(node))?.record;
+  const hasCrashed = !node.isShuttingDown && record?.master === node.id && record.isBinding;
+  const isSafe = ({ id }: ClusterNode): boolean => fastFail === "yes" || (hasCrashed && lists(record, id));
+  if (state.replicasOf(node).filter(mayReplace).some(isSafe)) suspect(step, node);
 }
 
 function suspect(step: StepContext, node: ClusterNode): void {

@@ -42,6 +42,7 @@ import {
   type BusMessage,
   type LinkId,
 } from "./bus/message.ts";
+import { encodeOwnMessage } from "./bus/own-messages.ts";
 import { addSubscription } from "./bus/pubsub.ts";
 import { RunningClock } from "./clock.ts";
 import type { ClusterEffect, ClusterEvent } from "./events.ts";
@@ -272,6 +273,9 @@ class Machine implements ClusterMachine {
         if (state.saveError === undefined) return;
         state.saveError = undefined;
         return step.log("notice", "The cluster configuration file can be saved again.");
+      case "shutdown":
+        if (state.term !== undefined) step.broadcast(encodeOwnMessage({ type: "shutdown" }));
+        return;
       case "used":
         state.addressCheck = undefined;
         return;

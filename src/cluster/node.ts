@@ -92,6 +92,8 @@ export interface ClusterNode {
   failedAtMs: number;
   /** True if the node has flagged itself FAIL, to be replaced (failover/in-sync/resignation.ts). */
   hasResigned: boolean;
+  /** True from the node's announcement of a clean shutdown until it has a new link. */
+  isShuttingDown: boolean;
   /** When a replica of this master last requested a vote while the master was marked FAIL. */
   candidateAskedAtMs: number;
   /** When the local node last voted for a replica of this master. */
@@ -201,6 +203,7 @@ export function createNode(id: NodeId, ordinal: number, flags: number, nowMs: nu
     lastPosition: undefined,
     failedAtMs: 0,
     hasResigned: false,
+    isShuttingDown: false,
     candidateAskedAtMs: 0,
     votedAtMs: 0,
     candidateDeferredAtMs: 0,

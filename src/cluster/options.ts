@@ -44,11 +44,8 @@ export interface ClusterOptions {
   readonly replicationPingPeriodSec: number;
   readonly allowReadsWhenDown: boolean;
   readonly allowPubsubShardWhenDown: boolean;
-  /**
-   * cluster-fast-fail: true if a node that refuses connections is marked PFAIL without waiting for the node
-   * timeout.
-   */
-  readonly fastFail: boolean;
+  /** cluster-fast-fail. See `suspectIfDead` in failure.ts. */
+  readonly fastFail: "no" | "crash" | "yes";
   /** cluster-write-acks: the least number of replicas in the in-sync list. */
   readonly writeAcks: number;
   /** async-replication. */
@@ -83,7 +80,7 @@ export const DEFAULT_OPTIONS: ClusterOptions = {
   replicationPingPeriodSec: 10,
   allowReadsWhenDown: false,
   allowPubsubShardWhenDown: true,
-  fastFail: false,
+  fastFail: "crash",
   writeAcks: 0,
   isAsync: false,
   noFailover: false,

@@ -55,6 +55,7 @@ export function handlePacket(step: StepContext, linkId: LinkId, message: BusMess
   if ("gossip" in body && body.extensions.readsCompact) link.isShareable = true;
   if (sender !== undefined) {
     sender.dataReceivedAtMs = step.nowMs;
+    if (link.receivedCount === 1) sender.isShuttingDown = false;
     if (sender.isJoinPending) confirmJoin(sender, link, body.type);
     claimInbound(step, link, sender, body.type);
     applyHeader(step, sender, header);
@@ -177,6 +178,9 @@ function handleOwnMessage(
     case "takeOver":
     case "nomination":
       return handleTakeOver(step, sender, message);
+    case "shutdown":
+      sender.isShuttingDown = true;
+      return;
     case "reserve":
       return handleReserve(step, sender, header, message);
     case "grant":

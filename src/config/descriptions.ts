@@ -244,7 +244,7 @@ export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
   "cluster-replica-validity-factor":
     "maximum age of a replica's data for automatic failover, as a multiple of cluster-node-timeout; 0 = no limit",
   "cluster-fast-fail":
-    "fail over without waiting for the node timeout when a master's port refuses connections",
+    "fail over without waiting for the node timeout: when a master has crashed (crash), or has exited for any reason (yes)",
   "cluster-bus-port-protected-mode":
     "if clients must log in or be local, accept only bus peers that prove a password, the bus secret or a certificate",
   "cluster-bus-secret":

@@ -353,7 +353,7 @@ const cluster = {
   "cluster-require-full-coverage": yes(),
   "cluster-replica-validity-factor": count(10, 0, INT_MAX, alias("cluster-slave-validity-factor")),
   /** slotmesh only: fails over immediately when a master's process has died. */
-  "cluster-fast-fail": no(),
+  "cluster-fast-fail": row(choice("no", "crash", "yes"), "crash"),
   /** From Redis 8.12, which refuses to start without TLS instead. */
   "cluster-bus-port-protected-mode": yes(),
   /** slotmesh only: authenticates bus peers. During a rotation, lists the new and the old secret. */

@@ -318,7 +318,7 @@ describe("elections", () => {
 });
 
 describe("with cluster-fast-fail", () => {
-  const FAST = { nodeTimeoutMs: 15_000, options: { fastFail: true } };
+  const FAST = { nodeTimeoutMs: 15_000, options: { fastFail: "yes" as const } };
 
   test("a master whose port refuses connections is replaced at once by the replica with the highest offset", () => {
     const waitsMs: number[] = [];

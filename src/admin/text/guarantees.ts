@@ -49,7 +49,9 @@ function failoverTime(valuesOf: ValuesOf): string {
   const time = `A failover takes about ${timeoutMs / 1000} to ${longestSec} s (cluster-node-timeout ${timeoutMs}).`;
   const fastFail = valuesOf("cluster-fast-fail");
   if (fastFail.length === 0) return time;
-  return `${time} cluster-fast-fail yes ${fastFail.includes("no") ? "would skip" : "skips"} the wait when only a process exits.`;
+  return fastFail.includes("no")
+    ? `${time} cluster-fast-fail crash would skip the wait when only a process crashes.`
+    : `${time} If only a process crashes, it starts immediately.`;
 }
 
 function diskLoss(valuesOf: ValuesOf, unit: string): string {

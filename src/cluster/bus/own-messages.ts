@@ -31,6 +31,9 @@ interface Fields {
   /** Like `takeOver`, from a master that has found no greater position under the record with this stamp. */
   nomination: { stamp: Stamp; position: Position };
 
+  /** The sender is about to exit, and has not crashed (see `suspectIfDead` in ../failure.ts). */
+  shutdown: object;
+
   // The epoch of an atomic slot migration (../requests/reservations.ts).
   /** A master requests a vote for its currentEpoch, to take slots from a node. */
   reserve: { from: NodeId; slots: SlotBitmap };
@@ -166,6 +169,7 @@ const FORMATS: { readonly [Type in keyof Fields]: Format<Fields[Type]> } = {
     write: ({ record }) => [formatRecord(record)],
     read: ([record]) => ({ record: recordIn(record) }),
   },
+  shutdown: emptyFormat(28),
   takeOver: emptyFormat(25),
   nomination: { kind: 26, write: stampedWords, read: readStamped },
 };

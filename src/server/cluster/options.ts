@@ -63,7 +63,7 @@ export function clusterOptionsOf(config: Config, busPort: number): ClusterOption
     replicationPingPeriodSec: config.number("repl-ping-replica-period"),
     allowReadsWhenDown: config.flag("cluster-allow-reads-when-down"),
     allowPubsubShardWhenDown: config.flag("cluster-allow-pubsubshard-when-down"),
-    fastFail: config.flag("cluster-fast-fail"),
+    fastFail: config.value("cluster-fast-fail"),
     writeAcks: config.number("cluster-write-acks"),
     isAsync: config.flag("async-replication"),
     noFailover: config.flag("cluster-replica-no-failover"),

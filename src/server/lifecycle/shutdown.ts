@@ -232,6 +232,7 @@ export class Shutdown {
     if (!isSaved && !request.force) return SHUTDOWN_ERROR;
     parts.pauses.begin("shutdown", "all", steadyMs() + FINAL_PAUSE_MS);
     this.isPrepared = true;
+    parts.cluster?.bus.feed({ type: "shutdown" });
     parts.log.warn("slotmesh is now ready to exit, bye bye...");
     return undefined;
   }

@@ -59,7 +59,7 @@ describe("in a cluster", () => {
     );
     expect(await set("cluster-fast-fail", "yes", "--yes")).toMatch(/rejected by 1 of 2 nodes.*exit 1/s);
     expect(await valuesOf("maxmemory")).toEqual(["0", String(1 << 30)]);
-    expect(await valueOf(clients[0], "cluster-fast-fail")).toBe("no");
+    expect(await valueOf(clients[0], "cluster-fast-fail")).toBe("crash");
   });
 
   test("a setting of a single node, a pattern and an unquoted value are refused", async () => {

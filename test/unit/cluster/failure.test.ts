@@ -104,9 +104,9 @@ test("a node that was paused marks no peer PFAIL for replies missed during the p
 });
 
 describe("a refused connection", () => {
-  const refused = (id: string, fastFail: boolean): ScriptedNode => {
+  const refused = (id: string, isOn: boolean): ScriptedNode => {
     const node = new ScriptedNode(THREE_MASTERS);
-    node.feed({ type: "configured", options: { ...node.state.options, fastFail } });
+    node.feed({ type: "configured", options: { ...node.state.options, fastFail: isOn ? "yes" : "no" } });
     node.receive(D, pong([]), { offset: 1 }); // B's replica has data
     node.feed({ type: "unlinked", link: node.state.nodes.get(id)!.link! });
     node.wait(100);

@@ -140,7 +140,7 @@ export function profileOf(seed: number, random: Random): Profile {
     // Below this size, the slot directories of the pinned and staging databases can fill a node without any ballast.
     ...(fillsMemory && { "memory-ceiling": "18mb" }),
     "busy-reply-threshold": 50,
-    "cluster-fast-fail": variant.crashes !== "none" && random.chance(0.3) ? "yes" : "no",
+    "cluster-fast-fail": variant.crashes === "none" ? "no" : random.pick(["crash", "crash", "no", "yes"]),
     "cluster-node-timeout": variant.crashes === "none" ? 5000 : random.pick([500, 800]),
     "cluster-require-full-coverage": random.pick(["yes", "no"]),
     // A small backlog causes full syncs, and a delay per key makes snapshots overlap with other events.

@@ -1,6 +1,7 @@
 // The in-sync list with default durability: what a shard does when its nodes fail, and that it loses no acknowledged
 // write. `untilAcked` checks all acknowledged writes each time.
 import { describe, expect } from "bun:test";
+import { shutDown } from "../steps.ts";
 import { SetWriter } from "./support/set-writer.ts";
 import {
   bedScenario,
@@ -160,6 +161,31 @@ describe("a master that is cut off", () => {
     await bed.untilAgreed(LONG_MS);
     await writer.untilAcked(2000);
   });
+});
+
+describe("a master whose process ends", () => {
+  const patient = layout(1, { "cluster-node-timeout": 15_000 });
+
+  bedScenario("is replaced within 100 ms after a crash", patient, async (bed) => {
+    const writer = await SetWriter.start(bed);
+    bed.kill("m0");
+    expect(await writer.untilAcked(100)).toBe("r0a");
+  });
+
+  bedScenario(
+    "keeps its role if it shuts down and restarts within the node timeout",
+    patient,
+    async (bed) => {
+      const writer = await SetWriter.start(bed);
+      await shutDown(bed.sim, bed.server("m0"));
+      await bed.sim.sleep(5000);
+      bed.restart("m0");
+      expect(await writer.untilAcked(2000)).toBe("m0");
+      await bed.sim.sleep(1000);
+      bed.kill("m0");
+      expect(await writer.untilAcked(100)).toBe("r0a");
+    },
+  );
 });
 
 bedScenario("a master whose fsync hangs yields to its replica", layout(1), async (bed) => {
