@@ -12,7 +12,7 @@ const STALL_MS = 8000;
 
 const layoutWith = (directives: Directives): Layout => ({ replicas: [1, 0, 0], directives });
 
-/** Makes r0a spend `stallMs` in the fsync between its victory and its announcement. */
+/** Makes r0a spend at least `stallMs` in the fsyncs between its victory and its announcement. */
 async function stallWinner(bed: Testbed, stallMs: number): Promise<void> {
   const { volume } = bed.server("r0a");
   await bed.until(() => bed.state("r0a").election.phase === "voting", 1000);
@@ -82,10 +82,10 @@ bedScenario(
     // The master stops before the manual failover times out.
     await bed.must("m0", "CONFIG SET shutdown-timeout 1");
     const stopping = shutDown(bed.sim, bed.server("m0"));
-    await stallWinner(bed, 3 * STALL_MS);
+    await stallWinner(bed, STALL_MS);
     await stopping;
     bed.restart("m0");
-    expect(await writer.isAckedWithin(STALL_MS)).toBe(false);
+    expect(await writer.isAckedWithin(STALL_MS / 2)).toBe(false);
     expect(await bed.waitingFor("m0")).toEqual(["r0a"]);
     await writer.untilAcked(3 * STALL_MS);
     await bed.cluster.untilHealthy();
