@@ -73,14 +73,14 @@ export function lostMastersRemedy(nodes: readonly NodeFacts[]): string {
 }
 
 /**
- * Returns the most current replica of each Redis or Valkey master that is down. Such a master does not compare its data
- * with that of its replicas when it restarts. The replica's settings and version stand in for the master's.
+ * Returns the most current replica of each master that is down, unless the restarted master would yield to that replica
+ * by itself. The replica's settings and version stand in for the master's.
  */
 function replicasAheadOfSnapshots(nodes: readonly NodeFacts[]): NodeFacts[] {
   const candidates = nodes.filter(
-    ({ info }) =>
+    ({ info, flags }) =>
       info?.get("aof_enabled") === "0" &&
-      !info.has("slotmesh_version") &&
+      (!info.has("slotmesh_version") || flags.has("nofailover")) &&
       info.get("master_link_status") === "down" &&
       info.get("master_link_down_since_seconds") !== "-1",
   );
