@@ -4,7 +4,7 @@ import { expect } from "bun:test";
 import { LiveCluster } from "../../../../src/admin/live-cluster.ts";
 import { recover } from "../../../../src/admin/recovery/recover.ts";
 import { RecordingUi } from "../../../support/copy/operator-ui.ts";
-import type { Simulation } from "../../io/simulation.ts";
+import { rootOf, type Simulation } from "../../io/simulation.ts";
 import { PORT } from "../connection.ts";
 import type { Directives, Server } from "../server.ts";
 import {
@@ -73,3 +73,15 @@ for (const [name, files] of Object.entries({ "with an AOF": WITH_AOF, "without a
     expect(isolated.isMaster).toBe(false);
   });
 }
+
+scenario("a master that has lost its AOF waits for the interim master's disk", async (sim) => {
+  const { master, isolated, interim } = await setUp(sim, WITH_AOF);
+  interim.kill();
+  sim.disk.rmSync(`${rootOf(master.host)}/appendonlydir`, { recursive: true });
+  master.start();
+  await sim.sleep(5000);
+  expect(isolated.isMaster).toBe(false);
+  expect(await master.connect().call("GET", "b")).toStartWith("-CLUSTERDOWN");
+  interim.start();
+  await sim.until("the write is served", async () => (await interim.call("GET", "b")) === "new");
+});

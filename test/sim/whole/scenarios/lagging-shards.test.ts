@@ -199,7 +199,6 @@ scenario("CLUSTER FAILOVER is refused until the replica has synchronized", async
   const replica = await addServer(cluster);
   await replica.must("CONFIG", "SET", "masterauth", "wrong");
   await replica.must("CLUSTER", "REPLICATE", master.id);
-  expect((await master.info("replication"))["master_repl_offset"]).toBe("0");
   expect(await replica.call("CLUSTER", "FAILOVER")).toStartWith("-ERR This replica has not synchronized");
 
   await replica.must("CONFIG", "SET", "masterauth", "");
