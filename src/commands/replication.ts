@@ -73,8 +73,14 @@ export interface Replication {
     handleProof(client: Client, proof: string): void;
     /** Starts the client's sync. `request` is undefined for SYNC, which gets no status line before the RDB. */
     attach(client: Client, request: PsyncRequest | undefined, reply: Reply): void;
-    /** Handles REPLCONF ACK. A replica may add the offset that it has fsynced, and the keys that it has yet to index. */
-    handleAck(client: Client, offset: number, syncedOffset?: number, importWork?: number): void;
+    /** Handles REPLCONF ACK. A replica may add its fsynced offset, the keys that it has yet to index, and its shutdown. */
+    handleAck(
+      client: Client,
+      offset: number,
+      syncedOffset?: number,
+      importWork?: number,
+      isStopping?: boolean,
+    ): void;
   };
   /** REPLCONF WRITE-HOLD. */
   readonly writeHold: {

@@ -40,6 +40,8 @@ export interface ReplicaContext {
   readonly masterHeartbeat?: PeerHeartbeat | undefined;
   /** True while this replica must send no acknowledgements: its AOF lacks the data, or its master has been replaced. */
   readonly suppressesAcks: boolean;
+  /** True during a shutdown. The master then removes this replica from its in-sync list. */
+  readonly isStopping?: boolean;
   /**
    * True while this server hands its master role to one of its replicas (the target) with the FAILOVER
    * command. This server connects to the target like a replica and sends `PSYNC … FAILOVER`, which promotes

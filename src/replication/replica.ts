@@ -482,15 +482,16 @@ export class ReplicaMachine {
 
   #acknowledge(): void {
     this.#ackAtMs = this.#nowMs;
-    const { offset, syncedOffset, importWork, suppressesAcks } = this.context;
+    const { offset, syncedOffset, importWork, isStopping, suppressesAcks } = this.context;
     if (suppressesAcks) {
       this.#effects.push({ type: "send", bytes: Uint8Array.of(LF) }); // keepalive
       return;
     }
     // A master ignores the arguments after the offset that it does not know. Redis expects FACK to be the first.
     const synced = syncedOffset === undefined ? [] : ["FACK", syncedOffset];
+    const stopping = isStopping === true ? ["STOPPING", 1] : [];
     const indexing = importWork === undefined ? [] : ["INDEXING", importWork];
-    this.#send("REPLCONF", "ACK", offset, ...synced, ...indexing);
+    this.#send("REPLCONF", "ACK", offset, ...synced, ...stopping, ...indexing);
   }
 
   #fail(reason: string, level: "notice" | "warning", delayMs = this.#retryMs): void {

@@ -61,7 +61,12 @@ export function replconf(ctx: Context, args: Args, reply: Reply): void {
       const offset = args.number(i + 1);
       const syncedOffset = i + 3 < args.count && args.is(i + 2, "FACK") ? args.number(i + 3) : undefined;
       const importWork = args.is(args.count - 2, "INDEXING") ? args.number(args.count - 1) : undefined;
-      if (offset !== undefined) replication.master.handleAck(ctx.client, offset, syncedOffset, importWork);
+      const isStopping = args.is(
+        Math.min(i + (syncedOffset === undefined ? 2 : 4), args.count - 1),
+        "STOPPING",
+      );
+      if (offset !== undefined)
+        replication.master.handleAck(ctx.client, offset, syncedOffset, importWork, isStopping);
       return; // REPLCONF ACK has no reply
     }
     if (args.is(i, "GETACK")) return replication.replica.handleGetAck(ctx.client);

@@ -1,9 +1,12 @@
 // Orderly shutdown, requested by SHUTDOWN, a signal or the embedding program. The steps are:
 // 1. Wait without a time limit for a script that has written, because its writes are incomplete.
 // 2. Fail over to a replica, if configured.
-// 3. Pause writes and wait for MIGRATE transfers (their keys would exist twice) and for lagging replicas.
-// 4. Wait until the bucket has all writes.
-// 5. Save the final snapshot. If that fails, the node keeps running, because it has the only copy.
+// 3. A replica leaves the in-sync list, so that its master's writes do not pause when it exits.
+// 4. Pause writes and wait for MIGRATE transfers (their keys would exist twice) and for lagging replicas.
+// 5. Wait until the bucket has all writes.
+// 6. Save the final snapshot. If that fails, the node keeps running, because it has the only copy.
+import { lists, ownRecord } from "../../cluster/failover/in-sync/records.ts";
+import { isSuspectedOrFailed } from "../../cluster/node.ts";
 import type { ShutdownRequest } from "../../commands/administration.ts";
 import { every, soon, steadyMs, type Timer } from "../../io/clock.ts";
 import { contained } from "../../io/fault-domain.ts";
@@ -29,6 +32,8 @@ const SAVE_PAUSE_MS = 86_400_000;
 /** Up to this many keys, the final save blocks the node. It takes some milliseconds. */
 const MAX_BLOCKING_SAVE_KEYS = 10_000;
 const POLL_INTERVAL_MS = 10;
+/** How long a replica waits for its removal from the in-sync list. */
+const UNLISTING_MS = 1000;
 
 export function signalRequest(config: Config, signal: "SIGTERM" | "SIGINT"): ShutdownRequest {
   const words = config.value(signal === "SIGTERM" ? "shutdown-on-sigterm" : "shutdown-on-sigint");
@@ -117,11 +122,34 @@ export class Shutdown {
     const failsOver =
       request.failover === true || (!request.now && parts.config.flag("auto-failover-on-shutdown"));
     const failover = failsOver ? ShutdownFailover.begin(parts) : undefined;
-    if (failover === undefined) return this.#awaitReplicas(request, callbacks, untilMs);
+    if (failover === undefined) return this.#awaitUnlisting(request, callbacks, untilMs);
     const isOver = (): boolean => failover.isOver || steadyMs() >= untilMs;
     this.#await({ untilMs, callbacks, failover }, isOver, () =>
-      this.#awaitReplicas(request, callbacks, untilMs),
+      this.#awaitUnlisting(request, callbacks, untilMs),
     );
+  }
+
+  #awaitUnlisting(request: ShutdownRequest, callbacks: ShutdownCallback[], untilMs: number): void {
+    const proceed = (): void => this.#awaitReplicas(request, callbacks, untilMs);
+    if (request.now || request.isTeardown === true || !this.#canBeUnlisted) return proceed();
+    this.parts.log.write("notice", "Leaving the in-sync list before shutting down.");
+    this.parts.replication.replica.setStopping(true);
+    const endAtMs = Math.min(untilMs, steadyMs() + UNLISTING_MS);
+    this.#await(
+      { untilMs: endAtMs, callbacks },
+      () => !this.#canBeUnlisted || steadyMs() >= endAtMs,
+      proceed,
+    );
+  }
+
+  /** True if this node is a listed replica that its master can remove from the list. */
+  get #canBeUnlisted(): boolean {
+    const state = this.parts.cluster?.state;
+    if (state === undefined) return false;
+    const [master, record] = [state.masterOf(state.myself), ownRecord(state)];
+    // A master that has just failed over has no replication link yet, so the bus link counts.
+    if (master?.linkUp !== true || isSuspectedOrFailed(master)) return false;
+    return lists(record, state.myself.id) && record!.list.length - 1 > state.options.writeAcks;
   }
 
   #awaitReplicas(request: ShutdownRequest, callbacks: ShutdownCallback[], untilMs: number): void {
@@ -278,6 +306,7 @@ export class Shutdown {
   #cancel(error: string, callbacks: readonly ShutdownCallback[]): void {
     this.stop();
     this.parts.pauses.end("shutdown");
+    this.parts.replication.replica.setStopping(false);
     for (const callback of callbacks) callback(error);
   }
 }

@@ -317,7 +317,7 @@ export class ReplicationMaster {
     this.flush();
   }
 
-  handleAck(client: Client, offset: number, syncedOffset = 0, importWork?: number): void {
+  handleAck(client: Client, offset: number, syncedOffset = 0, importWork?: number, isStopping = false): void {
     const link = this.#links.get(client.id);
     if (link === undefined || link.phase === "handshake") return;
     link.ackAtMs = steadyMs();
@@ -331,6 +331,10 @@ export class ReplicationMaster {
       link.phase = "online";
       this.parts.log.notice(`Synchronization with replica ${link.ip}:${link.port} succeeded`);
       this.#pump(link);
+      this.acks.refresh();
+    }
+    if (link.isStopping !== isStopping) {
+      link.isStopping = isStopping;
       this.acks.refresh();
     }
     this.acks.acknowledged(link);

@@ -80,6 +80,8 @@ export class ReplicaLink {
   checkedOffset = 0;
   /** True if the replica may have skipped a write that it has acknowledged. */
   lacksWrite = false;
+  /** True if the replica is shutting down, and keeps acknowledging until it has left the in-sync list. */
+  isStopping = false;
   readonly pace = new ReplicaPace();
   /** The replication offset that the replica has fsynced to its AOF. */
   syncedOffset = 0;

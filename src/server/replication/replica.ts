@@ -80,6 +80,7 @@ export class ReplicationReplica {
   #isFeeding = false;
   #mustAcknowledge = false;
   #isInputPaused = false;
+  #isStopping = false;
   readonly #synced: SyncedOffset;
   /** The offset of the last GETACK. Each fsync sends another ACK until this offset is on disk. */
   #getAckOffset: number | undefined;
@@ -97,6 +98,7 @@ export class ReplicationReplica {
     const suppressesAcks = (): boolean =>
       (stream.client === undefined ? aof.isBehind : aof.lacksBase) ||
       (state.cluster !== undefined && isMasterDeposed(state.cluster.state));
+    const isStopping = (): boolean => this.#isStopping;
     const isReading = (): boolean =>
       this.#connection?.isPaused !== true && (stream.client?.state ?? READY) === READY;
     const bytesIfSet = (value: string): Uint8Array | undefined => (value === "" ? undefined : bytesOf(value));
@@ -163,6 +165,9 @@ export class ReplicationReplica {
       get suppressesAcks() {
         return suppressesAcks();
       },
+      get isStopping() {
+        return isStopping();
+      },
       get isFailingOver() {
         return state.failover === "failover-in-progress";
       },
@@ -204,6 +209,13 @@ export class ReplicationReplica {
   resumeInput(): void {
     this.#isInputPaused = false;
     this.#connection?.resumeInput();
+  }
+
+  /** Notifies the master that this node's shutdown has begun, or was canceled. */
+  setStopping(isStopping: boolean): void {
+    if (this.#isStopping === isStopping) return;
+    this.#isStopping = isStopping;
+    if (this.machine.isOnline) this.feed({ type: "acknowledge" });
   }
 
   /** The ACK is sent after the current chunk of the stream, so that its offset includes the chunk. */

@@ -108,7 +108,12 @@ export class WriteAcks implements ReplyCondition {
 
   /** Returns true if the stream up to `offset` is committed, on as many replicas as `cluster-write-acks` requires. */
   isAcknowledged(offset: number): boolean {
-    return !this.#hasTooFewReplicas && (!this.isWaiting || this.#committed.value >= offset);
+    return !this.#hasTooFewReplicas && this.isCommitted(offset);
+  }
+
+  /** Returns true if every replica that may be promoted has the stream up to `offset`. */
+  isCommitted(offset: number): boolean {
+    return !this.isWaiting || this.#committed.value >= offset;
   }
 
   progressOf(id: NodeId): ReplicaProgress | undefined {
@@ -261,7 +266,7 @@ export class WriteAcks implements ReplyCondition {
     for (const [id, link] of this.#links) {
       link.lacksWrite ||= this.master.mayLackWrite(link);
       if (hasStalled || isDiskStalled) link.pace.excuse(nowMs);
-      if (link.phase !== "online" || link.lacksWrite || !mayList(view, view.nodes.get(id)))
+      if (link.phase !== "online" || link.lacksWrite || link.isStopping || !mayList(view, view.nodes.get(id)))
         link.pace.exclude();
       else
         link.pace.update(
