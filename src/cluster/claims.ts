@@ -33,7 +33,7 @@ import { broadcastPong } from "./gossip/heartbeats.ts";
 import { RESTART_DELAY_MS } from "./health.ts";
 import { senderAddress, openLink } from "./links.ts";
 import { noteLost, noteReplaced } from "./lost-slots.ts";
-import { hasFailed, addFlags, dropFlags, isMaster, isReplica, setAddress, type ClusterNode } from "./node.ts";
+import { addFlags, dropFlags, isMaster, isReplica, setAddress, type ClusterNode } from "./node.ts";
 import { hasNextEpoch } from "./packet-validation.ts";
 import { becomeReplicaOf, replicateFromMaster } from "./roles.ts";
 import { adoptSlots, UNFILLED } from "./slot-table.ts";
@@ -132,6 +132,7 @@ function applyRole(step: StepContext, sender: ClusterNode, header: Header): void
  * Assigns each claimed slot to the claimant if the claim beats the slot's known owner.
  * @param claimed all slots that the claimant reports as its own
  * @param isPromotedReplica true if the claimant was a replica in this node's shard until now
+ * @param isCommitted true if the claimant has confirmed that its replicas know of the claim
  */
 export function applyClaim(
   step: StepContext,
@@ -139,6 +140,7 @@ export function applyClaim(
   configEpoch: number,
   claimed: SlotBitmap,
   isPromotedReplica: boolean,
+  isCommitted = false,
 ): void {
   const { state, keyspace } = step;
   const { myself, slots } = state;
@@ -146,6 +148,10 @@ export function applyClaim(
   const myShardMaster = state.shardMasterOf(myself);
   const isOwnShard = isReplica(myself) && (claimant === myShardMaster || isPromotedReplica);
   const isFirstOfOwnMaster = claimant === myShardMaster && claimant.slotCount === 0;
+  // A source deletes its keys when it lets go, and a replica of the target could still be elected without the slots.
+  const mayTransfer =
+    slots.leaving.size === 0 ||
+    (!state.replacedTargets.has(claimant.id) && (isCommitted || state.replicasOf(claimant).length === 0));
   const withKeys: number[] = [];
   const transferred: number[] = [];
   const lost: number[] = [];
@@ -154,7 +160,7 @@ export function applyClaim(
   forEachSlotNotIn(claimed, claimant.slots, (slot) => {
     const isImported = slots.importing.has(slot);
     if (isImported && !replacesOwner(step, slot, claimed)) return;
-    if (slots.leaving.get(slot) === claimant.id && state.replacedTargets.has(claimant.id)) return;
+    if (slots.leaving.get(slot) === claimant.id && !mayTransfer) return;
     const owner = slots.owner(slot);
     const isExpected = slots.leaving.get(slot) === claimant.id && state.isUnclaimed(slot);
     // A promoted replica wins against its old master even if their configEpochs are equal. They can be equal
@@ -168,8 +174,7 @@ export function applyClaim(
     else if (owner === myself && keyspace.countKeysInSlot(slot) > 0) withKeys.push(slot);
     if (owner !== undefined && owner === myShardMaster) lost.push(slot);
     slots.assign(slot, claimant);
-    if (owner?.slotCount === 0 && hasFailed(owner) && [...slots.leaving].some(([, id]) => id === owner.id))
-      state.replacedTargets.add(owner.id);
+    if (owner?.slotCount === 0) noteReplacedTarget(state, owner, claimant);
     if (claimant === myShardMaster) slots.unmarkDeparted(slot);
     if (isImported || hasUnownedKeys(step, slot, owner)) openImport(step, slot, claimant.id);
     changed = true;
@@ -205,6 +210,14 @@ export function applyClaim(
     withKeys,
     transferred,
   });
+}
+
+/** Call when a master has lost its last slot. If a failover is the cause, this node's migrations to that master follow it. */
+function noteReplacedTarget(state: ClusterState, former: ClusterNode, claimant: ClusterNode): void {
+  const { leaving, migrating } = state.slots;
+  if (state.shardIdOf(former) !== state.shardIdOf(claimant)) return;
+  if ([...leaving].some(([, id]) => id === former.id)) state.replacedTargets.add(former.id);
+  for (const [slot, id] of migrating) if (id === former.id) migrating.set(slot, claimant.id);
 }
 
 /** Slots that one claim took from this node, or from its master. */

@@ -62,6 +62,8 @@ export type ClusterEvent =
       readonly slots: ReadonlyMap<number, ImportProgress>;
       readonly facts: ReplicationFacts;
     }
+  /** This replica has read a claim in its master's stream. */
+  | { readonly type: "claimLogged"; readonly claim: SlotClaim }
   /**
    * The data set is loading. Until `loaded`, the node replies to peers but starts nothing that needs the
    * data.
@@ -157,3 +159,10 @@ export type ClusterEffect =
   | { readonly type: "epochReserved" }
   /** The routing of some slots has changed (see route.ts). Blocked clients must be checked again. */
   | { readonly type: "routesChanged" };
+
+/** A master has taken these slots with this configEpoch. */
+export interface SlotClaim {
+  readonly node: NodeId;
+  readonly epoch: number;
+  readonly slots: readonly number[];
+}

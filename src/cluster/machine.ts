@@ -61,6 +61,7 @@ import { checkInvariants } from "./invariants.ts";
 import { connectOrWait, onLinkUp, onLinkLost, openLink } from "./links.ts";
 import { addFlags, type ClusterNode, hasFailed, isMaster, isReplica, setAddress } from "./node.ts";
 import type { NodesConf, SavedNode } from "./nodes-conf.ts";
+import { applyLoggedClaim } from "./open-slots.ts";
 import type { ClusterOptions, KeyspaceView, Random } from "./options.ts";
 import { validatePacket } from "./packet-validation.ts";
 import { handlePacket } from "./packets.ts";
@@ -286,6 +287,8 @@ class Machine implements ClusterMachine {
       case "imported":
         this.#onReplication(event.facts);
         return noteReplicatedImports(step, event.slots);
+      case "claimLogged":
+        return applyLoggedClaim(step, event.claim);
       case "loading":
         state.isLoading = true;
         return;

@@ -118,6 +118,10 @@ export interface KeyspaceView {
   admitsPeer?(peer: NodeAddress): boolean;
   /** Returns the slots whose keys the master has announced, in the replication stream, that it will delete. */
   staleSlots?(): ReadonlySet<number>;
+  /** Returns the key-by-key migrations that the replication stream shows. */
+  openSlots?(): readonly OpenSlot[];
+  /** Returns the target of each slot that the replication stream shows in an atomic export. */
+  leavingSlots?(): ReadonlyMap<number, NodeId>;
   /**
    * Returns true if the AOF is enabled. A power failure can then keep a newly written key but lose an earlier
    * change to nodes.conf that was saved without fsync.
@@ -144,3 +148,10 @@ export interface KeyspaceView {
 
 /** Returns the next random number in [0, 1). */
 export type Random = () => number;
+
+export interface OpenSlot {
+  readonly slot: number;
+  readonly state: "migrating" | "importing";
+  /** The other end of the migration. */
+  readonly peer: NodeId;
+}

@@ -70,7 +70,7 @@ export interface RouteRequest extends Redirectable {
   readonly fills?: boolean;
   /** True if the client sent READONLY. */
   readonly readonly: boolean;
-  /** True if the replication stream shows that some keys of the slot may be on another shard. */
+  /** True if the replication stream shows that some keys of the slot may be on another shard. Default on a master: true. */
   readonly isSplit?: boolean;
   /** True for MIGRATE, which is never redirected while its slot is migrating or importing. */
   readonly migrate: boolean;
@@ -146,7 +146,8 @@ function routeOpen(state: RoutingState, owner: ClusterNode, request: RouteReques
     if (request.isPinned === true) return { type: "pinnedOpen" };
     const { present, missing } = request.shardPubsub ? { present: 0, missing: 0 } : request.countKeys();
     if (missing === 0) return undefined;
-    if (present > 0) return { type: "tryAgain" };
+    // A promoted replica would not know of a key that a client creates on the target before the stream has the mark.
+    if (present > 0 || request.isSplit === false) return { type: "tryAgain" };
     const node = state.nodes.get(target);
     return node === undefined ? undefined : redirect(state, "ask", request, node);
   }

@@ -94,6 +94,8 @@ export interface Replication {
   /** Handles REPLCONF GETACK, which is ignored unless the client is the master. */
   readonly replica: { handleGetAck(client: Client): void };
   readonly waiters: {
+    /** Delays the client's current reply until everything logged so far is committed. */
+    delayReply(client: Client): void;
     /**
      * Implements WAIT. Replies with the number of replicas that have acknowledged the client's writes, once
      * that number reaches `count` or the timeout expires. A timeout of 0 means none.

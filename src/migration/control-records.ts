@@ -5,6 +5,7 @@
 //   slotmesh:arriving          follows a SELECT; the keys up to the next SELECT belong to slots being imported
 //   slotmesh:departed          follows a SELECT; the keys up to the next SELECT belong to exported slots
 //   slotmesh:arrived 0-99 205  this node now owns these slots and their keys
+//   slotmesh:claimed id 7 0-9  node `id` has taken these slots with configEpoch 7. Both ends of a migration log the claim
 //   slotmesh:leaving id 0-99   ownership of these slots is being transferred to node `id`
 //   slotmesh:staying 0-99 205  cancels `leaving` and `stale` for these slots
 //   slotmesh:stale 0-99 205    another node owns these slots, and the master will delete their keys after a delay
@@ -14,20 +15,24 @@
 import { SLOT_COUNT } from "../../assembly/abi.ts";
 import { rangesOf, rangeText } from "../base/slot-bitmap.ts";
 import type { NodeId } from "../cluster/bus/message.ts";
+import type { SlotClaim } from "../cluster/events.ts";
+import type { ClusterNode } from "../cluster/node.ts";
 import { CONTROL_RECORD_PREFIX } from "../log/record-stream.ts";
 import { stagingDatabase } from "../rdb/staging-databases.ts";
 
 export type ControlRecord =
   | { readonly type: "database"; readonly database: number }
   | { readonly type: "arrived" | "left" | "stale" | "staying"; readonly slots: readonly number[] }
-  | { readonly type: "leaving"; readonly slots: readonly number[]; readonly target: NodeId };
+  | { readonly type: "leaving"; readonly slots: readonly number[]; readonly target: NodeId }
+  | ({ readonly type: "claimed" } & SlotClaim);
 
 const PATTERN =
-  /^slotmesh:(?:(arrived|left|stale|staying)|leaving ([0-9a-f]{40}))((?: \d{1,5}(?:-\d{1,5})?)+)$/;
+  /^slotmesh:(?:(arrived|left|stale|staying)|leaving ([0-9a-f]{40})|claimed ([0-9a-f]{40}) (\d{1,16}))((?: \d{1,5}(?:-\d{1,5})?)+)$/;
 
 export function formatControlRecord(record: Exclude<ControlRecord, { type: "database" }>): string {
   const target = record.type === "leaving" ? ` ${record.target}` : "";
-  return `${CONTROL_RECORD_PREFIX}${record.type}${target} ${formatSlots(record.slots)}`;
+  const claim = record.type === "claimed" ? ` ${record.node} ${record.epoch}` : "";
+  return `${CONTROL_RECORD_PREFIX}${record.type}${target}${claim} ${formatSlots(record.slots)}`;
 }
 
 /** Parses a control record. Returns undefined if the text is not one of these records. */
@@ -36,10 +41,11 @@ export function parseControlRecord(text: string): ControlRecord | undefined {
     ? stagingDatabase(text.slice(CONTROL_RECORD_PREFIX.length))
     : undefined;
   if (database !== undefined) return { type: "database", database };
-  const [, type, target, ranges] = PATTERN.exec(text) ?? [];
+  const [, type, target, node, epoch, ranges] = PATTERN.exec(text) ?? [];
   if (ranges === undefined) return undefined;
   const slots = parseSlots(ranges);
   if (target !== undefined) return { type: "leaving", slots, target };
+  if (node !== undefined) return { type: "claimed", slots, node, epoch: Number(epoch) };
   return { type: type as "arrived" | "left" | "stale" | "staying", slots };
 }
 
@@ -66,3 +72,9 @@ export function slotsByTarget(targets: ReadonlyMap<number, NodeId>): ReadonlyMap
   for (const [slot, target] of targets) byTarget.getOrInsert(target, []).push(slot);
   return byTarget;
 }
+
+/** Returns the record of a master's current claim to the slots. */
+export const formatClaim = (
+  master: Pick<ClusterNode, "id" | "configEpoch">,
+  slots: readonly number[],
+): string => formatControlRecord({ type: "claimed", node: master.id, epoch: master.configEpoch, slots });

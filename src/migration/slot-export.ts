@@ -54,6 +54,8 @@ export type ExportEvent =
   | { readonly type: "answered"; readonly line: string; readonly lagBytes: number }
   /** The whole snapshot has been written to the connection. */
   | { readonly type: "copied" }
+  /** Every replica that may be promoted has received the `announce` effect. */
+  | { readonly type: "announced" }
   /** The cluster state machine has paused the slots. */
   | { readonly type: "held" }
   /**
@@ -63,7 +65,7 @@ export type ExportEvent =
   | { readonly type: "released" }
   /**
    * A periodic timer event. `fate` is the cluster state's view of the paused slots. For example, "given"
-   * means that another node owns the slots, and "abandoned" means that the target has failed.
+   * means that another node owns the slots, and "abandoned" means that the target was forgotten.
    */
   | { readonly type: "tick"; readonly fate: TransferStatus }
   /** The migration has failed or was cancelled. */
@@ -140,8 +142,6 @@ export class SlotExport {
   #epoch = 0;
   /** True if a connection is open or being established. */
   #hasLink = true;
-  /** True if the last attempt to ask the target for the outcome failed. */
-  #isUnreachable = false;
   #hasStalled = false;
   #nowMs = 0;
   #effects: ExportEffect[] = [];
@@ -226,7 +226,6 @@ export class SlotExport {
   #handle(event: ExportEvent): void {
     switch (event.type) {
       case "connected":
-        this.#isUnreachable = false;
         this.#receivedAtMs = this.#nowMs;
         if (this.phase === "unconfirmed") return this.#send("OUTCOME", this.id, this.source, ...this.ranges);
         this.phase = "starting";
@@ -240,8 +239,9 @@ export class SlotExport {
         return this.#onReply(event.line, event.lagBytes);
       case "copied":
         this.phase = "streaming";
+        return this.#emit({ type: "announce" });
+      case "announced":
         this.#streamingStartedAtMs = this.#nowMs;
-        this.#emit({ type: "announce" });
         return this.#mark();
       case "held":
         this.phase = "transferring";
@@ -300,15 +300,16 @@ export class SlotExport {
   #tick(fate: TransferStatus): void {
     const silentMs = this.#nowMs - this.#receivedAtMs;
     if (!this.#isInDoubt) {
-      if (silentMs > TIMEOUT_MS) this.#fail("timed out waiting for the target to reply");
+      const isAnnouncing = this.phase === "streaming" && this.#marks === 0;
+      if (silentMs > TIMEOUT_MS)
+        this.#fail(
+          `timed out waiting for ${isAnnouncing ? "the replicas of the source" : "the target to reply"}`,
+        );
       return;
     }
     if (fate === "given") return this.#end("done", "");
     if (fate === "notOwner") return this.#end("failed", "this node is no longer a master");
-    // Reclaim the slots only if this node cannot reach the target either. The target's FAIL flag alone is not
-    // enough: the target may have been partitioned from the other nodes and be reachable again.
-    if (fate === "replaced" || (fate === "abandoned" && this.#isUnreachable))
-      return this.#emit({ type: "release", isInDoubt: true });
+    if (fate === "replaced" || fate === "abandoned") return this.#emit({ type: "release", isInDoubt: true });
     if (this.#hasLink && silentMs > TAKE_TIMEOUT_MS) {
       this.#onLinkLost();
       this.#emit({ type: "disconnect" });
@@ -323,7 +324,6 @@ export class SlotExport {
   #onLinkLost(): void {
     this.#hasLink = false;
     this.#receivedAtMs = this.#nowMs;
-    this.#isUnreachable = this.phase === "unconfirmed";
     this.phase = "unconfirmed";
   }
 

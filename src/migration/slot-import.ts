@@ -72,6 +72,8 @@ export type ImportEffect =
   | { readonly type: "take"; readonly epoch: number }
   /** This node owns the slots: start serving the imported keys. */
   | { readonly type: "adopt" }
+  /** Send a reply line once the replicas know that this node owns the slots, and then close the connection. */
+  | { readonly type: "confirm"; readonly line: string }
   | { readonly type: "discard" }
   | { readonly type: "ended" };
 
@@ -260,11 +262,7 @@ export class SlotImport {
   #onTakeResult(refusal: string | undefined): void {
     if (refusal === undefined) {
       this.phase = "taken";
-      this.#effects.push(
-        { type: "adopt" },
-        { type: "send", line: `+TAKEN ${this.#epoch}` },
-        { type: "ended" },
-      );
+      this.#effects.push({ type: "adopt" }, { type: "confirm", line: `+TAKEN ${this.#epoch}` });
     } else if (refusal === "EPOCH") {
       this.phase = "streaming"; // the epoch is stale: the next MARK reserves a new epoch
       this.#effects.push({ type: "send", line: "-EPOCH" });

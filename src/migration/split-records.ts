@@ -1,9 +1,9 @@
 // Formats and parses the control records (control-records.ts) of key-by-key migrations. `id` is the source's node ID,
 // so that the AOFs of both sides can be matched.
 //
-//   slotmesh:migrating id 0-99   this master is the source. The mark outlasts the migration if the slots leave
-//   slotmesh:importing id 0-99   this master is the target
-//   slotmesh:settled 0-99        removes the marks of these slots
+//   slotmesh:migrating id target 0-99   this master is the source. The mark outlasts the migration if the slots leave
+//   slotmesh:importing id 0-99          this master is the target
+//   slotmesh:settled 0-99               removes the marks of these slots
 import { CONTROL_RECORD_PREFIX } from "../log/record-stream.ts";
 import { formatSlots, parseSlots } from "./control-records.ts";
 
@@ -15,7 +15,8 @@ export interface SplitRecord {
   readonly slots: readonly number[];
 }
 
-const PATTERN = /^slotmesh:((?:migrating|importing)(?: [0-9a-f]{40})?|settled)((?: \d{1,5}(?:-\d{1,5})?)+)$/;
+const PATTERN =
+  /^slotmesh:((?:migrating|importing)(?: [0-9a-f]{40}){0,2}|settled)((?: \d{1,5}(?:-\d{1,5})?)+)$/;
 
 export const formatSplitRecord = ({ mark, slots }: SplitRecord): string =>
   `${CONTROL_RECORD_PREFIX}${mark} ${formatSlots(slots.toSorted((a, b) => a - b))}`;

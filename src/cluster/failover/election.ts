@@ -7,6 +7,7 @@ import type { Header, NodeId } from "../bus/message.ts";
 import { broadcastPong } from "../gossip/heartbeats.ts";
 import { endHandover } from "../handover.ts";
 import { hasFailed, isReplica, type ClusterNode } from "../node.ts";
+import { freezeLeavingSlots, reopenSlots } from "../open-slots.ts";
 import { electionMs } from "../options.ts";
 import { hasNextEpoch } from "../packet-validation.ts";
 import { becomeMaster } from "../roles.ts";
@@ -38,7 +39,9 @@ export function driveElection(step: StepContext): void {
   const { myself } = state;
   const master = isReplica(myself) ? state.masterOf(myself) : undefined;
   const manual = mayElectManually(state);
-  if (master === undefined || master.slotCount === 0 || !(manual || hasFailed(master))) {
+  // A master without slots may be importing keys. After a restart, it asks a replica that has them to take over.
+  const isForced = manual && !hasAllData(state) && ownRecord(state) !== undefined;
+  if (master === undefined || (master.slotCount === 0 && !isForced) || !(manual || hasFailed(master))) {
     state.election = { phase: "idle" };
     return;
   }
@@ -312,9 +315,12 @@ function promote(step: StepContext, old: ClusterNode, configEpoch: number): void
   // Mark the epoch as used, so that the shard does not vote in it twice.
   state.lastVoteEpoch = state.currentEpoch;
   const claimed = old.slots.slice();
-  endHandover(step, PINNED_SLOTS, hasAllData(step.state));
+  const hasYielded = hasAllData(state);
+  endHandover(step, PINNED_SLOTS, hasYielded);
   becomeMaster(step);
   forEachSlot(claimed, (slot) => state.slots.assign(slot, myself));
+  reopenSlots(step);
+  if (!hasYielded) freezeLeavingSlots(step); // a master yields only after its ownership transfers have ended
   settleAfterPromotion(step);
   state.election = { phase: "idle" };
   endManual(step);

@@ -358,6 +358,8 @@ function openSlot(
   if (isReplica(node)) return refuse("Target node is not a master");
   if (to === "migrating") slots.migrating.set(slot, id);
   else openImport(step, slot, id);
+  // A power failure must not keep the deletion of the moved keys and lose the state that redirects their clients.
+  if (to === "migrating" && step.keyspace.isDurable?.() === true) step.saveNow();
   return undefined;
 }
 

@@ -11,11 +11,12 @@
 //    them and never will (`releaseSlots`).
 //
 // After freezing, the source cannot know who owns the slots. It does not serve them until it learns the
-// outcome from the target's reply, from the cluster bus or from the target's failure.
+// outcome. A target confirms the transfer once its replicas know of its claim (../open-slots.ts), and only the claim of
+// a target without replicas needs no confirmation.
 //
-// To take the slots back from a failed target, the source first has the masters vote for a greater epoch. A
-// target that took the slots without announcing its claim then loses them when it returns. If a replica has
-// replaced the target and owns the slots, the source does not take them back.
+// The failure of the target decides nothing, because a target that is cut off may have acknowledged writes. The source
+// takes the slots back only if a replica has replaced the target without them, or if the target is forgotten. It first
+// has the masters vote for a greater epoch, which beats a claim of the target that some nodes have seen.
 //
 // A comment that starts with "Source:" or "Target:" names the node on which the function runs.
 import { addSlot } from "../../base/slot-bitmap.ts";
@@ -112,6 +113,7 @@ export function releaseSlots(step: StepContext, { slots, isInDoubt }: Request<"r
     step.beginDurableChange();
     useEpoch(step, Number(reserved.status));
   }
+  if (state.isUnclaimed(first)) step.pending.announce = true;
   for (const slot of kept) leaving.delete(slot);
   step.saveSoon();
   step.markTopologyChanged();
@@ -173,7 +175,7 @@ export function giveSlots(step: StepContext, { slots, node: id, epoch }: Request
   // own heartbeats, because the target may be exporting slots right now.
   const claimed = state.slots.claimedBy(node);
   for (const slot of given) addSlot(claimed, slot);
-  applyClaim(step, node, epoch, claimed, false);
+  applyClaim(step, node, epoch, claimed, false, true);
   return OK;
 }
 
@@ -200,11 +202,13 @@ export type TransferStatus =
   | "given"
   /** The target is alive and must be asked. */
   | "open"
-  /** The target has failed or was forgotten, so it will not take the slots. */
+  /** The target has failed. It or its successor must still be asked. */
+  | "targetFailed"
+  /** The target was forgotten. */
   | "abandoned"
   /** A replica has replaced the target without the slots. */
   | "replaced"
-  /** The target appears to be gone, but this node is cut off and cannot be sure. */
+  /** The target was forgotten, but this node is cut off and cannot be sure. */
   | "unknown"
   /** This node is no longer the master of the slots, so there is nothing for it to decide. */
   | "notOwner";
@@ -221,6 +225,6 @@ export function transferStatusOf(
     return "notOwner";
   }
   if (replacedTargets.has(id) && isCurrent) return "replaced";
-  if (target !== undefined && !hasFailed(target)) return "open";
+  if (target !== undefined) return hasFailed(target) ? "targetFailed" : "open";
   return isCurrent ? "abandoned" : "unknown";
 }

@@ -13,7 +13,7 @@
 // have moved. The target must use its epoch well before the window ends, or cancel the reservation. The time
 // in which it may use the epoch is the reservation's "lifetime".
 //
-// A source also reserves an epoch when it takes slots back from a target that has failed.
+// A source also reserves an epoch when it takes slots back from a target that was replaced or forgotten.
 //
 // redis-server votes only in elections. If the slotmesh masters cannot form a majority, the epoch is taken
 // without a vote, as in `SETSLOT NODE`.

@@ -96,6 +96,8 @@ export type MasterStatus =
   | {
       readonly kind: "recovering";
       readonly sinceMs: number;
+      /** True if a node of this master's own list has replaced it, and therefore knows every committed slot migration. */
+      readonly isSuccessorListed: boolean;
       readonly replies: Map<NodeId, NodeStatus>;
       askedAtMs: number;
       /** The nodes without which the comparison cannot end. */
@@ -116,9 +118,10 @@ export type MasterStatus =
 
 export const SERVING: MasterStatus = { kind: "serving" };
 
-export const recovering = (sinceMs: number): MasterStatus => ({
+export const recovering = (sinceMs: number, isSuccessorListed = false): MasterStatus => ({
   kind: "recovering",
   sinceMs,
+  isSuccessorListed,
   replies: new Map(),
   askedAtMs: -Infinity,
   waitingFor: [],

@@ -43,7 +43,10 @@ export function meet(ctx: Context, args: Args, reply: Reply): void {
  * the replica learns imports from RESTORE, and slot owners from the cluster bus.
  */
 export function setSlot(ctx: Context, args: Args, reply: Reply): void {
-  if (ctx.client.kind !== "master") return changeCluster(ctx, args, reply);
+  if (ctx.client.kind !== "master") {
+    changeCluster(ctx, args, reply);
+    return ctx.server.replication.waiters.delayReply(ctx.client); // the next step relies on this one, also after a failover
+  }
   const { cluster } = ctx.server;
   const request = parseRequest("setslot", textsFrom(args, 2));
   reply.ok();

@@ -6,6 +6,7 @@ import { createMachine, type ClusterMachine } from "../../cluster/machine.ts";
 import type { SubscriptionKey } from "../../cluster/bus/interest.ts";
 import { TYPES } from "../../cluster/bus/layout.ts";
 import { FLAG_MYSELF, type NodeId } from "../../cluster/bus/message.ts";
+import type { SlotClaim } from "../../cluster/events.ts";
 import { isMaster } from "../../cluster/node.ts";
 import { formatNodesConf, NodesConfError, parseNodesConf, type NodesConf } from "../../cluster/nodes-conf.ts";
 import type { ClusterOptions, KeyspaceView } from "../../cluster/options.ts";
@@ -125,6 +126,8 @@ export class Cluster implements ClusterApi, NeededFiles {
       hasPinnedKeys: (slot) => keys.pinned.in([slot]).some((database) => keys.databases.size(database) > 0),
       admitsPeer: (peer) => parts.soloDatabases.admitsPeer(peer),
       staleSlots: () => parts.slotEffects.staleSlots,
+      openSlots: () => parts.splitSlots.openSlots,
+      leavingSlots: () => parts.slotEffects.leavingSlots,
       isDurable: () => config.flag("appendonly"),
       replicationOffset: () => parts.backlog.end,
       dataPosition: () =>
@@ -368,6 +371,11 @@ export class Cluster implements ClusterApi, NeededFiles {
     // The machine is notified once per chunk of the stream, when the offset includes the chunk.
     if (this.#imported.size === 0) queueMicrotask(contained(() => this.#reportImports()));
     this.#imported.set(slot, progress);
+  }
+
+  noteClaim(claim: SlotClaim): void {
+    if (!this.parts.role.isReplica || this.state.isLoading) return;
+    queueMicrotask(contained(() => this.bus.feed({ type: "claimLogged", claim })));
   }
 
   #reportImports(): void {

@@ -1,5 +1,6 @@
 // Applies changes of slot ownership to the node's keys and to the clients that wait for them.
 import { addSlot, hasSlot, type SlotBitmap } from "../../base/slot-bitmap.ts";
+import type { NodeId } from "../../cluster/bus/message.ts";
 import type { ClusterState } from "../../cluster/state.ts";
 import type { Keys } from "../../engine/keys.ts";
 import { soon } from "../../io/clock.ts";
@@ -62,6 +63,10 @@ export class SlotEffects {
 
   get staleSlots(): ReadonlySet<number> {
     return this.parts.exportTracker.staleSlots;
+  }
+
+  get leavingSlots(): ReadonlyMap<number, NodeId> {
+    return this.parts.exportTracker.targets;
   }
 
   routesChanged(cluster: ClusterView): void {

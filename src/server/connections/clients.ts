@@ -237,6 +237,12 @@ export class Clients implements ClientHost {
     client.output.waitsForAcks = !client.fillsSlots;
   }
 
+  /** Makes the client's current reply wait until all earlier writes and control records are committed. */
+  requireCommitFor(client: ClientConnection): void {
+    this.parts.replyBarrier.generations.revealAll();
+    this.requireAcksFor(client);
+  }
+
   /** Closes the clients whose pushes wait for the end of a suspended script, or for the end of its last slice. */
   closeRecipientsOfUnit(reason: string): void {
     const { awaitsUnit } = this.parts.replyBarrier;

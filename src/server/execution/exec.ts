@@ -14,17 +14,7 @@ import type { NodeTransactions } from "./transactions.ts";
 import type { Parts } from "./parts.ts";
 
 interface ExecParts extends Parts<
-  | "acl"
-  | "requests"
-  | "replies"
-  | "reply"
-  | "output"
-  | "changes"
-  | "clients"
-  | "gates"
-  | "generations"
-  | "stats"
-  | "pushes"
+  "acl" | "requests" | "replies" | "reply" | "output" | "changes" | "clients" | "gates" | "stats" | "pushes"
 > {
   readonly errors: RequestErrors;
   readonly admission: Admission;
@@ -87,8 +77,7 @@ export class Exec {
     const { changes, pushes, reply, transactions } = this.parts;
     reply.protocol = client.protocol;
     if (!transactions.mayRun(client, transaction)) {
-      this.parts.generations.revealAll(); // the abort reveals a write to a watched key
-      this.parts.clients.requireAcksFor(client);
+      this.parts.clients.requireCommitFor(client); // the abort reveals a write to a watched key
       return reply.nullArray();
     }
     if (!this.parts.requests.reserveArgv(transaction.queue.maxArgumentCount)) throw OUT_OF_MEMORY;

@@ -83,6 +83,7 @@ export function createExecution(lower: LowerLayers): ExecutionLayer {
 
   const errors = new RequestErrors({
     args,
+    clients,
     observer,
     output,
     replies,
@@ -118,7 +119,6 @@ export function createExecution(lower: LowerLayers): ExecutionLayer {
     clients,
     errors,
     gates,
-    generations,
     output,
     pushes,
     replies,

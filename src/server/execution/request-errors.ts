@@ -7,7 +7,9 @@ import type { CommandObserver } from "./observer.ts";
 import type { NodeTransactions } from "./transactions.ts";
 import type { Parts } from "./parts.ts";
 
-interface RequestErrorsParts extends Parts<"table" | "args" | "replies" | "output" | "stats" | "tracking"> {
+interface RequestErrorsParts extends Parts<
+  "table" | "args" | "clients" | "replies" | "output" | "stats" | "tracking"
+> {
   readonly observer: CommandObserver;
   readonly transactions: NodeTransactions;
 }
@@ -47,6 +49,8 @@ export class RequestErrors {
     const replyAt = replies.length;
     this.#reportReplayError(client, refusal, table.rows[id]!.fullName);
     stats.recordRejection(id, refusal.message);
+    // The client may then write on the target, so a promoted replica must know that the slot is open and the key is gone.
+    if (refusal.message.startsWith("ASK ")) this.parts.clients.requireCommitFor(client);
     this.parts.output.error(refusal.message);
     if (client.transaction === undefined && table.rows[id]!.command.keepsAsking !== true)
       client.asking = false;

@@ -7,6 +7,7 @@ import type { ExecutionLayer } from "../execution/layer.ts";
 import type { PersistenceLayer } from "../persistence/layer.ts";
 import type { ReplicationLayer } from "../replication/layer.ts";
 import { ExportTracker } from "./atomic/export-tracker.ts";
+import { ImportClaims } from "./atomic/import-claims.ts";
 import { ImportInvalidations } from "./atomic/import-invalidations.ts";
 import { ImportStaging } from "./atomic/import-staging.ts";
 import type { SlotDeletions } from "./atomic/slot-deletions.ts";
@@ -79,9 +80,22 @@ export function createMigration(lower: LowerLayers): MigrationLayer {
     log,
     table,
     tls,
-    source: { changes, config, exportTracker, keys, pauses, scripting, snapshots, storedCatalog, tls },
+    source: {
+      changes,
+      config,
+      exportTracker,
+      keys,
+      log,
+      pauses,
+      scripting,
+      snapshots,
+      storedCatalog,
+      tls,
+      waiters,
+    },
     target: {
       backlog,
+      claims: new ImportClaims({ changes, frame, waiters }),
       clients,
       conditions,
       databaseScope,

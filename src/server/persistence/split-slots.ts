@@ -1,10 +1,12 @@
 // Tracks the slots whose keys a key-by-key migration has split between two shards. A replica redirects the reads of
-// the keys that it lacks in such a slot (cluster/route.ts).
+// the keys that it lacks in such a slot (cluster/route.ts), and opens the slot when it is promoted (cluster/open-slots.ts).
 //
 // The marks are part of the dataset: the log has their changes in order with the keys, and each snapshot has them all.
 // A source keeps the mark of a slot that has left, because its replicas may learn of the new owner much later.
+import type { OpenSlot } from "../../cluster/options.ts";
 import { UNFILLED } from "../../cluster/slot-table.ts";
 import type { ClusterState } from "../../cluster/state.ts";
+import { formatClaim } from "../../migration/control-records.ts";
 import {
   formatSplitRecord,
   parseSplitRecord,
@@ -30,6 +32,15 @@ export class SplitSlots {
     return this.#marks.has(slot);
   }
 
+  /** The slots that the marks show as open, each with the node at the other end. */
+  get openSlots(): OpenSlot[] {
+    return [...this.#marks].flatMap(([slot, mark]) => {
+      const [state, source, target] = mark.split(" ");
+      const peer = state === "importing" ? source : target;
+      return peer === undefined ? [] : [{ slot, state: state as OpenSlot["state"], peer }];
+    });
+  }
+
   /** The records that a snapshot must include. */
   get controlRecords(): string[] {
     const groups = Map.groupBy(this.#marks.keys(), (slot) => this.#marks.get(slot)!);
@@ -39,13 +50,14 @@ export class SplitSlots {
   /** Master: makes the marks follow the open slots. */
   update({ myself, slots }: Readonly<ClusterState>): void {
     for (const [slot, target] of slots.migrating)
-      if (target !== UNFILLED) this.set(slot, `migrating ${myself.id}`);
+      if (target !== UNFILLED) this.set(slot, `migrating ${myself.id} ${target}`);
     for (const [slot, source] of slots.importing)
       if (!slots.migrating.has(slot)) this.set(slot, `importing ${source}`);
     for (const [slot, mark] of this.#marks) {
-      const isOpen = slots.migrating.has(slot) || slots.importing.has(slot);
-      if (!isOpen && (slots.owner(slot) === myself || mark.startsWith("importing")))
-        this.set(slot, "settled");
+      if (slots.migrating.has(slot) || slots.importing.has(slot)) continue;
+      const [isOwned, wasImporting] = [slots.owner(slot) === myself, mark.startsWith("importing")];
+      if (isOwned && wasImporting) this.#log(formatClaim(myself, [slot]), slot);
+      if (isOwned || wasImporting) this.set(slot, "settled");
     }
   }
 
@@ -53,7 +65,11 @@ export class SplitSlots {
   set(slot: number, mark: SplitRecord["mark"]): void {
     if ((this.#marks.get(slot) ?? "settled") === mark) return;
     this.#store(slot, mark);
-    this.frame.run(() => this.changes.logControlRecord(formatSplitRecord({ mark, slots: [slot] }), slot));
+    this.#log(formatSplitRecord({ mark, slots: [slot] }), slot);
+  }
+
+  #log(record: string, slot: number): void {
+    this.frame.run(() => this.changes.logControlRecord(record, slot));
   }
 
   #store(slot: number, mark: SplitRecord["mark"]): void {

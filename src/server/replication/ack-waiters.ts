@@ -3,7 +3,9 @@ import type { Client } from "../../commands/client.ts";
 import { after, soon } from "../../io/clock.ts";
 import { WAITAOF_WITHOUT_FILE, WAITBUCKET_WITHOUT_BUCKET } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
+import type { NodeRole } from "../base/role.ts";
 import { type ClientConnection, connectionOf } from "../connections/client.ts";
+import type { Clients } from "../connections/clients.ts";
 import type { Config } from "../../config/config.ts";
 import type { Backlog } from "../../replication/backlog.ts";
 import type { NodeAof } from "../persistence/aof/aof.ts";
@@ -16,8 +18,10 @@ interface AckWaitersParts {
   readonly backlog: Backlog;
   readonly blockedClients: BlockedClients;
   readonly changes: Changes;
+  readonly clients: Clients;
   readonly config: Config;
   readonly master: ReplicationMaster;
+  readonly role: NodeRole;
 }
 
 interface Waiter<Args extends unknown[]> {
@@ -52,6 +56,18 @@ export class AckWaiters {
     changes.flush();
     const isSynced = aof.writer.requestSync();
     return () => (aof.state === "on" ? isSynced() : !aof.lacksBase);
+  }
+
+  delayReply(client: Client): void {
+    this.parts.clients.requireCommitFor(connectionOf(client));
+  }
+
+  /** Returns a function that is true once everything logged so far is committed. It is false on a replica. */
+  requestCommit(): () => boolean {
+    const { backlog, changes, master, role } = this.parts;
+    changes.flush();
+    const offset = backlog.end;
+    return () => !role.isReplica && master.acks.isCommitted(offset);
   }
 
   /**

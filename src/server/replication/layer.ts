@@ -99,7 +99,7 @@ export function createReplication(lower: LowerLayers): ReplicationLayer {
     users,
     writeHold,
   });
-  const waiters = new AckWaiters({ aof, backlog, blockedClients, changes, config, master });
+  const waiters = new AckWaiters({ aof, backlog, blockedClients, changes, clients, config, master, role });
 
   const stream = new MasterStream({ backlog, clients, config, log, memory, role, state, storedCatalog });
   changes.log.add(new LocalWrites({ role, state, stream }));

@@ -38,6 +38,7 @@ class Source {
     this.step({ type: "connected" });
     this.receive("+OK");
     this.step({ type: "copied" });
+    this.step({ type: "announced" });
     this.receive(":1 7");
     this.step({ type: "held" });
     return this;
@@ -57,6 +58,7 @@ test("a target that stops accepting keys times out, but a slow target does not",
   takeSlowly();
   expect(source.machine.phase).toBe("snapshot");
   source.step({ type: "copied" });
+  source.step({ type: "announced" });
   takeSlowly();
   expect(source.machine.phase).toBe("streaming");
   expect(source.wait(11_000)).toContainEqual({ type: "disconnect" });
@@ -108,11 +110,9 @@ test("after an unknown transfer outcome, the source keeps asking the target and 
   }
 });
 
-test("the source takes the slots back from a failed target as soon as it can save a new epoch", () => {
+test("the source takes the slots back from a forgotten target as soon as it can save a new epoch", () => {
   const source = new Source().requestTransfer();
   source.step({ type: "closed", reason: "broken" });
-  expect(source.wait(100, "abandoned")).toEqual([{ type: "connect" }]);
-  source.step({ type: "closed", reason: "refused" });
   const release = { type: "release", isInDoubt: true } as const;
   expect(source.wait(300, "abandoned")).toEqual([release, release, release]);
   expect(source.machine.phase).toBe("unconfirmed");
@@ -122,7 +122,7 @@ test("the source takes the slots back from a failed target as soon as it can sav
 
 test("an unreachable target is retried repeatedly, with one connection at a time", () => {
   const source = new Source("unconfirmed");
-  const tries = source.wait(10_000).map(({ type }) => type);
+  const tries = source.wait(10_000, "targetFailed").map(({ type }) => type);
   expect(tries.length).toBeGreaterThan(10);
   expect(tries).toEqual(tries.map((_, n) => (n % 2 === 0 ? "disconnect" : "connect")));
   expect(source.wait(100, "abandoned")).toEqual([{ type: "release", isInDoubt: true }]);
@@ -130,11 +130,11 @@ test("an unreachable target is retried repeatedly, with one connection at a time
 
 test("a target that is marked as failed but is reachable is still asked for the outcome", () => {
   const source = new Source().requestTransfer();
-  expect(source.wait(500, "abandoned")).toEqual([]);
+  expect(source.wait(500, "targetFailed")).toEqual([]);
   source.step({ type: "closed", reason: "broken" });
-  expect(source.wait(100, "abandoned")).toEqual([{ type: "connect" }]);
+  expect(source.wait(100, "targetFailed")).toEqual([{ type: "connect" }]);
   source.step({ type: "connected" });
-  expect(source.wait(500, "abandoned")).toEqual([]);
+  expect(source.wait(500, "targetFailed")).toEqual([]);
   expect(source.receive("+TAKEN 7")).toEqual([{ type: "give", epoch: 7 }]);
 });
 
@@ -154,6 +154,7 @@ test("a long wait for the target's indexes does not raise the lag at which the s
   source.step({ type: "connected" });
   source.receive("+OK");
   source.step({ type: "copied" });
+  source.step({ type: "announced" });
   for (let second = 0; second < 30; second++) {
     source.wait(1000);
     expect(source.receive("+INDEXING")).toEqual([]);
@@ -161,4 +162,17 @@ test("a long wait for the target's indexes does not raise the lag at which the s
   const reply = { type: "answered", line: ":1 7", lagBytes: 100_000 } as const;
   expect(source.step(reply)).toEqual([{ type: "send", words: ["MARK", 2] }]);
   expect(source.receive(":2 7")).toEqual([{ type: "hold", epoch: 7 }]);
+});
+
+test("the source sends no MARK until its replicas know of the migration, and does not wait for them forever", () => {
+  const source = new Source();
+  source.step({ type: "connected" });
+  source.receive("+OK");
+  expect(source.step({ type: "copied" })).toEqual([{ type: "announce" }]);
+  expect(source.wait(10_000)).toEqual([]);
+  source.wait(100);
+  expect(source.machine).toMatchObject({
+    phase: "failed",
+    message: "timed out waiting for the replicas of the source",
+  });
 });

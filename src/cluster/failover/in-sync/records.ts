@@ -80,10 +80,14 @@ export function learn(step: StepContext, record: ShardRecord, voters?: VoterSets
     record: isNewer ? record : stored.record,
     ...(hasNewVoters === true && { voters }),
   });
-  if (isNewer && isOwn) onOwnRecordReplaced(step, record);
+  if (isNewer && isOwn) onOwnRecordReplaced(step, record, stored?.record);
 }
 
-function onOwnRecordReplaced(step: StepContext, record: ShardRecord): void {
+function onOwnRecordReplaced(
+  step: StepContext,
+  record: ShardRecord,
+  previous: ShardRecord | undefined,
+): void {
   const { state } = step;
   if (state.campaign !== undefined) state.campaign.askedAtMs = -Infinity;
   // This node may have ignored that master's claim (see `isUnelectedClaim`).
@@ -95,7 +99,13 @@ function onOwnRecordReplaced(step: StepContext, record: ShardRecord): void {
   // The claim follows the record, and paused clients are then redirected without an error.
   if (state.status.kind === "yielding" && state.status.to === record.master) return;
   endManual(step);
-  state.status = recovering(step.nowMs);
+  const wasListed =
+    state.status.kind === "recovering" &&
+    state.status.isSuccessorListed &&
+    previous?.master === record.master;
+  const isListed =
+    previous?.master === state.myself.id && previous.isBinding && lists(previous, record.master);
+  state.status = recovering(step.nowMs, wasListed || isListed);
   step.markTopologyChanged();
 }
 

@@ -15,8 +15,10 @@ import {
   hasNoAddress,
   isBarredFromFailover,
   isForeign,
+  isMaster,
   isSuspectedOrFailed,
 } from "../../node.ts";
+import { becomeReplicaOf } from "../../roles.ts";
 import { type MasterStatus, type NodeStatus, SERVING } from "../../state/in-sync.ts";
 import type { StepContext } from "../../step-context.ts";
 import { isVoter } from "../majority.ts";
@@ -58,7 +60,8 @@ export function driveRecovery(step: StepContext): void {
   const { state, nowMs } = step;
   const { status } = state;
   if (status.kind !== "recovering" || state.isLoading || state.shardChange?.pending !== undefined) return;
-  leaveTakenShard(step);
+  leaveTakenShard(step, status);
+  if (!isMaster(state.myself)) return;
   const isDue = nowMs - status.askedAtMs >= ASK_EVERY_MS;
   if (isDue) {
     // The requests are repeated, because a node may have restarted since its reply.
@@ -112,12 +115,18 @@ function sendShard(step: StepContext, node: ClusterNode, shardId: string): void 
   if (record !== undefined) step.sendTo(node, { type: "record", record, voters });
 }
 
-/** A replaced master that has not become a replica of its successor forms a new shard, with the slots that it has left. */
-function leaveTakenShard(step: StepContext): void {
+/**
+ * Handles a replaced master that its successor's claim has not made a replica. A listed successor lacks a slot only in the middle of a migration, whose
+ * outcome that successor decides. After any other failover, the master forms a new shard with the slots that it has left.
+ */
+function leaveTakenShard(step: StepContext, status: Recovering): void {
   const { state } = step;
   const successor = state.nodes.get(ownRecord(state)?.master ?? "");
-  if (successor === undefined || successor === state.myself || successor.slotCount === 0) return;
+  if (successor === undefined || successor === state.myself || !isMaster(successor)) return;
   if (state.shardIdOf(successor) !== state.shardIdOf(state.myself)) return;
+  const { slotCount } = state.myself;
+  if (successor.slotCount === 0 && slotCount > 0) return;
+  if (status.isSuccessorListed || slotCount === 0) return becomeReplicaOf(step, successor, true);
   state.leaveShardId();
   step.saveNow();
   step.markTopologyChanged();

@@ -1,4 +1,5 @@
 // What atomic slot migration needs from the cluster layer.
+import type { SlotClaim } from "../../../cluster/events.ts";
 import type { Answer, ClusterRequest } from "../../../cluster/requests/request.ts";
 import type { ClusterState } from "../../../cluster/state.ts";
 import type { SlotOwnership } from "../../pubsub/pubsub.ts";
@@ -13,4 +14,6 @@ export interface ClusterAccess {
   prepareSave(): void;
   ownershipOf(slot: number): SlotOwnership;
   noteImport(slot: number, progress?: ImportProgress): void;
+  /** Replica: applies a claim from the master's stream. */
+  noteClaim(claim: SlotClaim): void;
 }

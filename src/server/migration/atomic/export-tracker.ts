@@ -6,7 +6,8 @@
 // all masters finds each key once.
 import { EXPORTED_DATABASE } from "../../../../assembly/abi.ts";
 import type { NodeId } from "../../../cluster/bus/message.ts";
-import { formatControlRecord, slotsByTarget } from "../../../migration/control-records.ts";
+import type { ClusterNode } from "../../../cluster/node.ts";
+import { formatClaim, formatControlRecord, slotsByTarget } from "../../../migration/control-records.ts";
 import { OUT_OF_MEMORY } from "../../../resp/errors.ts";
 import { SlotDeletions, type SlotDeletionsParts } from "./slot-deletions.ts";
 import type { ExecutionFrame } from "../../writes/frame.ts";
@@ -37,6 +38,10 @@ export class ExportTracker {
    */
   get staleSlots(): ReadonlySet<number> {
     return new Set([...this.#stale, ...[...this.#peerImports.values()].flat()]);
+  }
+
+  get targets(): ReadonlyMap<number, NodeId> {
+    return this.#targets;
   }
 
   onPeerRecord(record: PeerRecord): void {
@@ -86,6 +91,11 @@ export class ExportTracker {
     for (const slot of slots) this.#forget(slot);
     if (!this.parts.pauses.areWritesPaused)
       this.#propagate(formatControlRecord({ type: "staying", slots }), slots);
+  }
+
+  /** Precedes the deletion of the keys, so that no replica lacks both the keys and their new owner. */
+  markGiven(slots: readonly number[], owner: ClusterNode): void {
+    if (!this.parts.pauses.areWritesPaused) this.#propagate(formatClaim(owner, slots), slots);
   }
 
   /** The slot is imported again. Its keys may be the only copy, so `recover` must not delete them. */

@@ -154,6 +154,8 @@ export class ImportStaging {
       case "arrived":
         for (const slot of record.slots) this.cluster?.noteImport(slot, "complete");
         return this.commit(record.slots);
+      case "claimed":
+        return this.cluster?.noteClaim(record);
       case "leaving":
         return this.parts.exportTracker.markLeaving(record.slots, record.target);
       case "left":

@@ -405,6 +405,10 @@ export class NodeSlotMigrations implements SlotMigrations {
     this.#abortImports(slots, { type: "outcomeRequested" });
     const outcome = outcomeOf(this.#cluster.state, slots, source);
     if (outcome === undefined) throw new ReplyError("ERR the slots are a third node's");
+    const isCommitted =
+      this.#cluster.state.status.kind !== "recovering" && this.parts.target.claims.isCommitted();
+    if (outcome !== "NEVER" && !isCommitted)
+      throw new ReplyError("TRYAGAIN a replica of the target has not confirmed the transfer yet");
     return outcome;
   }
 
@@ -420,6 +424,7 @@ export class NodeSlotMigrations implements SlotMigrations {
    */
   recover(): void {
     this.parts.target.importStaging.recover();
+    this.parts.target.claims.restart();
     const pendingTransfers = this.parts.source.exportTracker.recover();
     this.#attached?.afterStep(() => {
       const { state } = this.#cluster;

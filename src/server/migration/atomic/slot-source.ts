@@ -8,6 +8,7 @@ import type { Config } from "../../../config/config.ts";
 import type { Keys } from "../../../engine/keys.ts";
 import { monotonicMs, monotonicUs, nowMs, soon } from "../../../io/clock.ts";
 import { afterReplies } from "../../../io/output/write-batch.ts";
+import type { Log } from "../../../io/serving/log.ts";
 import { SharedBytes, type LogReader } from "../../../log/shared-bytes.ts";
 import {
   SlotExport,
@@ -25,6 +26,7 @@ import type { NodeTls } from "../../connections/tls.ts";
 import { dataErrorText } from "../../persistence/snapshot-file.ts";
 import type { Snapshots } from "../../persistence/snapshots.ts";
 import type { StoredCatalog } from "../../persistence/stored-catalog.ts";
+import type { AckWaiters } from "../../replication/ack-waiters.ts";
 import type { Changes } from "../../writes/changes.ts";
 import type { Pauses } from "../../writes/pauses.ts";
 import type { PeerLink } from "../peer-link.ts";
@@ -56,10 +58,12 @@ export interface SlotSourceParts {
   readonly keys: Keys;
   readonly changes: Changes;
   readonly exportTracker: ExportTracker;
+  readonly log: Log;
   readonly pauses: Pauses;
   readonly scripting: { readonly hasPartialWrites: boolean };
   readonly snapshots: Snapshots;
   readonly storedCatalog: StoredCatalog;
+  readonly waiters: AckWaiters;
 }
 
 export interface ExportSpec {
@@ -92,6 +96,9 @@ export class SlotSource {
   #targetStoresIndexes = false;
   /** The slots were propagated as leaving. */
   #isAnnounced: boolean;
+  /** Cancels the wait for the replicas to learn that the slots are leaving. */
+  #stopWaiting: (() => void) | undefined;
+  #hasLoggedWait = false;
   #isScheduled = false;
   readonly #events: ExportEvent[] = [];
   #isFeeding = false;
@@ -171,7 +178,28 @@ export class SlotSource {
       const { hardBytes } = this.parts.config.value("client-output-buffer-limit").replica;
       if (hardBytes > 0 && this.backlogBytes > hardBytes) return this.stop("failed", TOO_SLOW);
     }
-    this.#feed({ type: "tick", fate: transferStatusOf(state, slots, target) });
+    const fate = transferStatusOf(state, slots, target);
+    if (fate === "targetFailed" && !this.#hasLoggedWait) {
+      this.#hasLoggedWait = true;
+      this.parts.log.warn(
+        `${slots.length} slots are paused, because node ${target} may have taken them before it failed. They wait until that node returns or a replica replaces it. If its shard is lost, run slotmesh recover.`,
+      );
+    }
+    this.#feed({ type: "tick", fate });
+  }
+
+  #markGiven(): void {
+    const { isMaster, state } = this.cluster;
+    for (const [owner, slots] of Map.groupBy(this.spec.slots, (slot) => state.slots.owner(slot)))
+      if (isMaster && owner !== undefined) this.parts.exportTracker.markGiven(slots, owner);
+  }
+
+  #awaitAnnouncement(): void {
+    const { waiters } = this.parts;
+    const isCommitted = waiters.requestCommit();
+    const proceed = (): void => this.#feed({ type: "announced" });
+    if (isCommitted()) proceed();
+    else this.#stopWaiting = waiters.watch(isCommitted, proceed);
   }
 
   #onRejected({ error }: Refusal): void {
@@ -223,6 +251,7 @@ export class SlotSource {
           this.parts.exportTracker.markLeaving(slots, target);
           this.#isAnnounced = true;
           this.cluster.prepareSave();
+          this.#awaitAnnouncement();
           break;
         case "hold":
           this.#pauseSlots(effect.epoch);
@@ -236,8 +265,8 @@ export class SlotSource {
           break;
         case "ended":
           this.#freeBuffers();
-          if (this.#isAnnounced && this.machine.phase !== "done")
-            this.parts.exportTracker.clearLeaving(slots);
+          if (this.machine.phase === "done") this.#markGiven();
+          else if (this.#isAnnounced) this.parts.exportTracker.clearLeaving(slots);
           break;
         default:
           effect satisfies never;
@@ -419,6 +448,7 @@ export class SlotSource {
   }
 
   #freeBuffers(): void {
+    this.#stopWaiting?.();
     if (this.#snapshot !== undefined) this.parts.snapshots.remove(this.#snapshot);
     this.#snapshot = undefined;
     if (this.#logReader === undefined) return;

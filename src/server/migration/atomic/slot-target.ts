@@ -20,6 +20,7 @@ import { createStreamClient } from "../../execution/stream-client.ts";
 import type { StoredCatalog } from "../../persistence/stored-catalog.ts";
 import type { Pauses } from "../../writes/pauses.ts";
 import type { ClusterAccess } from "./cluster-access.ts";
+import type { ImportClaims } from "./import-claims.ts";
 import { type ImportIndexingParts, measureImportWork } from "./import-indexing.ts";
 import type { ImportSnapshotLoader, ImportStaging } from "./import-staging.ts";
 import { JobTimes } from "./job-times.ts";
@@ -36,6 +37,7 @@ const encoder = new TextEncoder();
 
 export interface SlotTargetParts extends ImportIndexingParts {
   readonly backlog: { readonly end: number };
+  readonly claims: ImportClaims;
   readonly importStaging: ImportStaging;
   readonly clients: Clients;
   readonly conditions: Conditions;
@@ -267,6 +269,10 @@ export class SlotTarget {
         }
         case "adopt":
           importStaging.commit(slots);
+          this.parts.claims.log(this.cluster.state.myself, slots);
+          break;
+        case "confirm":
+          this.#confirm(effect.line);
           break;
         case "discard":
           this.#loader.abandon();
@@ -274,13 +280,29 @@ export class SlotTarget {
           this.cluster.ask({ type: "cancelReservations", slots, from: source });
           break;
         case "ended":
-          this.client.end();
-          this.client.closed(); // the connection reports its close only to this object
+          this.#close();
           break;
         default:
           effect satisfies never;
       }
     }
+  }
+
+  /** If the source stops waiting and closes the connection, it asks again with OUTCOME. */
+  #confirm(line: string): void {
+    const { claims, waiters } = this.parts;
+    const confirm = (): void => {
+      this.#send(line);
+      this.#close();
+    };
+    if (claims.isCommitted()) return confirm();
+    const stop = waiters.watch(claims.isCommitted, confirm);
+    this.connection.handler = { received: () => {}, closed: () => stop() && this.#close() };
+  }
+
+  #close(): void {
+    this.client.end();
+    this.client.closed(); // the connection reports its close only to this object
   }
 
   #send(line: string): void {

@@ -6,7 +6,7 @@ import { repetitions } from "../../../support/repetitions.ts";
 import { beginAtomicMigration } from "../migrations.ts";
 import { Export, requireUniqueEpochs, SLOTS, verifyConvergence } from "./support/atomic-migration.ts";
 import { StrictClient } from "./support/strict-client.ts";
-import { DURABLE, bedScenario, keyIn, type Testbed } from "./support/testbed.ts";
+import { ASYNC, DURABLE, bedScenario, keyIn, type Testbed } from "./support/testbed.ts";
 
 const MASTERS = ["m0", "m1", "m2"];
 
@@ -177,7 +177,7 @@ describe("without faults", () => {
 
 bedScenario(
   "a promoted replica that missed the ownership transfer deletes the keys, and they do not return after a failback",
-  { replicas: [1, 0, 0], directives: DURABLE },
+  { replicas: [1, 0, 0], directives: { ...DURABLE, ...ASYNC } },
   async (bed) => {
     for (const slot of SLOTS) await bed.fill("m0", slot, 2);
     await bed.cluster.untilHealthy();

@@ -255,21 +255,25 @@ bedScenario(
   },
 );
 
-const UNCOVERED: Record<string, (bed: Testbed) => Promise<unknown>> = {
-  "a forced failover": (bed) => bed.must("r0a", "CLUSTER FAILOVER FORCE"),
-  "the replay buffer's expiry": (bed) => moveDatabase(bed, "m0", "m1").then(() => bed.sim.sleep(11_000)),
-};
-for (const [name, transfer] of Object.entries(UNCOVERED))
-  bedScenario(`${name} refuses a subscriber and fails a watch`, pinned([1, 0, 0]), async (bed) => {
+bedScenario("a forced failover closes a subscriber and fails a watch", pinned([1, 0, 0]), async (bed) => {
+  const [subscriber, watcher] = [await bindAndRun(bed, "SUBSCRIBE c"), await bindAndRun(bed, "WATCH a")];
+  await bed.must("r0a", "CLUSTER FAILOVER FORCE");
+  await bed.until(() => subscriber.isClosed && bed.ownerOf(SLOT) === "r0a", 5000);
+  expect(await run(await follow(bed, watcher), TRANSACTION)).toEqual(["OK", "QUEUED", null]);
+});
+
+bedScenario(
+  "the replay buffer's expiry refuses a subscriber and fails a watch",
+  pinned([1, 0, 0]),
+  async (bed) => {
     const [subscriber, watcher] = [await bindAndRun(bed, "SUBSCRIBE c"), await bindAndRun(bed, "WATCH a")];
-    await transfer(bed);
+    await moveDatabase(bed, "m0", "m1");
+    await bed.sim.sleep(11_000);
     const ticket = await ticketOf(bed, subscriber);
-    await bed.until(() => bed.ownerOf(SLOT) !== undefined, 5000);
-    expect(await (await bind(bed, bed.ownerOf(SLOT)!)).call(...RESUME, ticket)).toMatch(
-      /^-ERR .*no replay buffer/,
-    );
+    expect(await (await bind(bed, "m1")).call(...RESUME, ticket)).toMatch(/^-ERR .*no replay buffer/);
     expect(await run(await follow(bed, watcher), TRANSACTION)).toEqual(["OK", "QUEUED", null]);
-  });
+  },
+);
 
 bedScenario(
   "a peer that sends no marker stops neither the move nor a watch",

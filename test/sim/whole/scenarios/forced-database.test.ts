@@ -87,6 +87,8 @@ describe("an atomic migration does not overwrite the kept database", () => {
   bedScenario("on a promoted replica", pinned([1, 0, 0]), async (bed) => {
     await forceAway(bed, "m0", "m1");
     await promoteReplica(bed);
+    expect(bed.openSlots()).toEqual([`r0a: [${SLOT}-<-m1]`]);
+    await bed.must("r0a", `CLUSTER SETSLOT ${SLOT} STABLE`);
     await expectRefusal(bed, "r0a");
     await expectRestored(bed, "m1", "r0a");
   });

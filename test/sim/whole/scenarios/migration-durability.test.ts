@@ -174,7 +174,7 @@ scenario("a replica that loses power with its master keeps a slot that has just 
   for (const server of [target, replica]) server.losePower();
   await start(sim, replica);
   expect(await hasLearned()).toBe(true);
-  await replica.must("CLUSTER", "FAILOVER", "FORCE");
+  await replica.must("CLUSTER", "FAILOVER", "TAKEOVER");
   await untilPromoted(sim, replica);
   await start(sim, target);
   await cluster.untilHealthy();

@@ -127,7 +127,6 @@ async function migrateWithFault(bed: Testbed, phase: Phase, fault: Fault): Promi
   requireUniqueEpochs(bed);
   await bed.fill("m0", SLOTS[1]!, 3);
   const writer = await SetWriter.start(bed, SLOTS[0], 200);
-  const replicated = [...writer.acked];
   await bed.cluster.untilHealthy();
   const move = await Export.start(bed, "m0", "m1");
   const reached = (): number => PHASES.findIndex((one) => one === move.job.phase);
@@ -140,9 +139,7 @@ async function migrateWithFault(bed: Testbed, phase: Phase, fault: Fault): Promi
   await sim.sleep(500);
   writer.stop();
   await verifyConvergence(bed);
-  // Replication is asynchronous, so a failover may lose recent writes.
-  const hasFailedOver = ["r0a", "r1a"].some((name) => bed.logged(name, "Failover election won").length > 0);
-  await writer.verify(bed.ownerOf(SLOTS[0]!)!, hasFailedOver ? replicated : writer.acked);
+  await writer.verify(bed.ownerOf(SLOTS[0]!)!, writer.acked);
   expect(bed.keyCount(bed.ownerOf(SLOTS[1]!)!, SLOTS[1]!)).toBe(3);
 }
 

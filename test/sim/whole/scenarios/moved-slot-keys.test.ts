@@ -3,10 +3,11 @@
 import { describe, expect } from "bun:test";
 import { variants } from "../../../support/repetitions.ts";
 import { fillSlot, KEYS, moveKeys, moveSlot, openSlot, SLOT } from "./support/key-migration.ts";
-import { DURABLE, type Layout, bedScenario, type Testbed } from "./support/testbed.ts";
+import { ASYNC, DURABLE, type Layout, bedScenario, type Testbed } from "./support/testbed.ts";
 
 const LIMIT_MS = 20_000;
 const ONE_REPLICA: Layout = { replicas: [1, 0, 0], directives: DURABLE };
+const ASYNC_REPLICA: Layout = { replicas: [1, 0, 0], directives: { ...DURABLE, ...ASYNC } };
 const NO_REPLICA: Layout = { replicas: [0, 0, 0], directives: DURABLE };
 
 async function promote(bed: Testbed, name: string): Promise<void> {
@@ -29,20 +30,24 @@ async function restart(bed: Testbed, name: string, waitMs: number): Promise<void
 }
 
 describe("stale keys are deleted", () => {
-  bedScenario("by a lagging replica when it is promoted", { replicas: [2, 0, 0] }, async (bed) => {
-    await fillSlot(bed);
-    bed.stallReplication("r0a");
-    await bed.must("r0a", "CONFIG SET masterauth wrong"); // the replica would otherwise reconnect and catch up
-    await moveSlot(bed, "m0", "m1");
-    await bed.sim.sleep(10_000);
-    expect(bed.keyCount("r0a", SLOT)).toBe(KEYS);
-    await replace(bed, "m0", "r0a");
-    expect(["r0a", "r0b", "m1"].map((name) => bed.keyCount(name, SLOT))).toEqual([0, 0, KEYS]);
-  });
+  bedScenario(
+    "by a lagging replica when it is promoted",
+    { replicas: [2, 0, 0], directives: ASYNC },
+    async (bed) => {
+      await fillSlot(bed);
+      bed.stallReplication("r0a");
+      await bed.must("r0a", "CONFIG SET masterauth wrong"); // the replica would otherwise reconnect and catch up
+      await moveSlot(bed, "m0", "m1");
+      await bed.sim.sleep(10_000);
+      expect(bed.keyCount("r0a", SLOT)).toBe(KEYS);
+      await replace(bed, "m0", "r0a");
+      expect(["r0a", "r0b", "m1"].map((name) => bed.keyCount(name, SLOT))).toEqual([0, 0, KEYS]);
+    },
+  );
 
   bedScenario(
     "by a replica that was down during the migration and never reached its master again",
-    ONE_REPLICA,
+    ASYNC_REPLICA,
     async (bed) => {
       await fillSlot(bed);
       bed.kill("r0a");
@@ -57,7 +62,7 @@ describe("stale keys are deleted", () => {
 
   bedScenario(
     "by a replica that restarts from an older file before it is promoted",
-    { replicas: [1, 0, 0] },
+    { replicas: [1, 0, 0], directives: ASYNC },
     async (bed) => {
       await fillSlot(bed);
       await bed.must("r0a", "SAVE");
@@ -73,7 +78,7 @@ describe("stale keys are deleted", () => {
 
   bedScenario(
     "by a replica that already waited for a heartbeat when its master restarted from an older file",
-    { replicas: [1, 0, 0], directives: { "cluster-node-timeout": 15_000 } },
+    { replicas: [1, 0, 0], directives: { ...ASYNC, "cluster-node-timeout": 15_000 } },
     async (bed) => {
       await fillSlot(bed);
       bed.delayBus("m0", "r0a", 60_000);
@@ -95,7 +100,7 @@ describe("stale keys are deleted", () => {
 
   bedScenario(
     "by a replica that is promoted in another shard before its full sync",
-    ONE_REPLICA,
+    ASYNC_REPLICA,
     async (bed) => {
       await fillSlot(bed);
       await bed.must("r0a", "CONFIG SET masteruser unknown masterauth wrong"); // prevents the sync
@@ -158,7 +163,7 @@ describe("the only copy of a key is kept", () => {
 
   bedScenario(
     "by a replica that received the keys of a re-imported slot in a full sync, restarted and was promoted",
-    ONE_REPLICA,
+    ASYNC_REPLICA,
     async (bed) => {
       await moveAway(bed);
       bed.stallReplication("r0a");

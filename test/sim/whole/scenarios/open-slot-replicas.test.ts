@@ -4,7 +4,7 @@ import { PORT } from "../connection.ts";
 import { ProxyServer } from "../proxy.ts";
 import { start } from "../steps.ts";
 import { fillSlot, KEYS, moveKeys, moveSlot, openSlot, SLOT } from "./support/key-migration.ts";
-import { bedScenario, DURABLE, keyIn, type Layout, type Testbed } from "./support/testbed.ts";
+import { ASYNC, bedScenario, DURABLE, keyIn, type Layout, type Testbed } from "./support/testbed.ts";
 
 const LAYOUT: Layout = { replicas: [1, 1, 0], directives: DURABLE };
 const [MOVED_KEY, KEPT_KEY, NO_KEY] = [keyIn(SLOT, 0), keyIn(SLOT, 1), keyIn(SLOT, "none")];
@@ -82,13 +82,17 @@ bedScenario("a replica redirects until it learns of the new owner", LAYOUT, asyn
   expect(await read(bed, "r0a", "GET", KEPT_KEY)).toBe(askOf(bed, "m0"));
 });
 
-bedScenario("the target's replica redirects until it has all keys of the slot", LAYOUT, async (bed) => {
-  await startMove(bed);
-  await bed.sim.sleep(100);
-  bed.stallReplication("r1a");
-  await moveSlot(bed, "m0", "m1");
-  expect(await read(bed, "r1a", "GET", KEPT_KEY)).toBe(askOf(bed, "m1"));
-});
+bedScenario(
+  "the target's replica redirects until it has all keys of the slot",
+  { ...LAYOUT, directives: ASYNC },
+  async (bed) => {
+    await startMove(bed);
+    await bed.sim.sleep(100);
+    bed.stallReplication("r1a");
+    await moveSlot(bed, "m0", "m1");
+    expect(await read(bed, "r1a", "GET", KEPT_KEY)).toBe(askOf(bed, "m1"));
+  },
+);
 
 bedScenario(
   "replicas report missing keys again once their master has the whole slot",

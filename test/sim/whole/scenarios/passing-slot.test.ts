@@ -5,13 +5,14 @@ import type { Simulation } from "../../io/simulation.ts";
 import { PORT } from "../connection.ts";
 import type { Server } from "../server.ts";
 import { addReplica, cut, migrateSlot, scenario, startCluster, untilPromoted } from "../steps.ts";
+import { ASYNC } from "./support/testbed.ts";
 
 /** A key of the first shard. */
 const KEY = "b";
 const SLOT = slotOf(KEY);
 
 async function setUp(sim: Simulation) {
-  const cluster = await startCluster(sim);
+  const cluster = await startCluster(sim, { directives: ASYNC });
   const [first, master, last] = cluster.servers as [Server, Server, Server];
   const replica = await addReplica(cluster, master);
   const isLinked = (from: Server, to: Server) => from.node!.cluster!.state.nodes.get(to.id)?.linkUp === true;

@@ -6,6 +6,7 @@ import { simulate, type Simulation } from "../../io/simulation.ts";
 import { Cluster, ownsSlot, viewOf } from "../cluster.ts";
 import { beginAtomicMigration, migrationStates } from "../migrations.ts";
 import type { Server } from "../server.ts";
+import { ASYNC } from "./support/testbed.ts";
 
 /** A key of the first shard. */
 const KEY = "b";
@@ -13,7 +14,7 @@ const SLOT = slotOf(KEY);
 
 test("a replica that missed a migration deletes the keys when it replaces its restarted master", () => {
   simulate(pickSeed(), async (sim) => {
-    const cluster = await Cluster.start(sim, { replicas: 1, directives: { "cluster-write-acks": 1 } });
+    const cluster = await Cluster.start(sim, { replicas: 1, directives: ASYNC });
     const [source, replica, target] = cluster.servers;
     await cluster.retry(source!, "SET", KEY, 1);
     const heal = sim.network.route(source!.host, replica!.host).cut();
@@ -40,7 +41,10 @@ test.each([300, 550, 800, 1050])(
   "a replica whose link outlives a power failure after %d ms deletes the keys of a later migration",
   (delayMs) => {
     simulate(pickSeed(), async (sim) => {
-      const cluster = await Cluster.start(sim, { replicas: 1, directives: { "cluster-node-timeout": 800 } });
+      const cluster = await Cluster.start(sim, {
+        replicas: 1,
+        directives: { ...ASYNC, "cluster-node-timeout": 800 },
+      });
       const [source, replica, target] = cluster.servers as [Server, Server, Server];
       await cluster.retry(source, "SET", KEY, 1);
       await source.must("SAVE");

@@ -63,23 +63,6 @@ export function requireUniqueEpochs(bed: Testbed): void {
   void bed.sim.spawn(watch());
 }
 
-/**
- * Deletes the keys that the target's promoted replica keeps in slots that it does not own. This is the only
- * manual cleanup that a migration may need. It is documented for a target that fails just as it takes the
- * slots, before any node learns of the new owner.
- */
-async function deleteOrphanedKeys(bed: Testbed, slots: readonly number[]): Promise<void> {
-  if (!bed.names.includes("r1a") || !bed.isMaster("r1a")) return;
-  for (const slot of slots) {
-    const owner = bed.ownerOf(slot);
-    if (owner === undefined || owner === "r1a" || bed.keyCount("r1a", slot) === 0) continue;
-    await bed.must("r1a", `CLUSTER SETSLOT ${slot} IMPORTING $${owner}`);
-    for (const key of (await bed.must("r1a", `CLUSTER GETKEYSINSLOT ${slot} 100`)) as string[])
-      for (const line of ["ASKING", `DEL ${key}`]) await bed.must("r1a", line);
-    await bed.must("r1a", `CLUSTER SETSLOT ${slot} STABLE`);
-  }
-}
-
 function findLeftover(bed: Testbed, slots: readonly number[]): string | undefined {
   for (const slot of slots) {
     const owner = bed.ownerOf(slot);
@@ -107,7 +90,6 @@ export async function verifyConvergence(bed: Testbed, slots = SLOTS): Promise<vo
   for (const waitMs of [0, 5000]) {
     await bed.sim.sleep(waitMs);
     await bed.untilAgreed(CONVERGENCE_MS);
-    await deleteOrphanedKeys(bed, slots);
     await untilSolved(
       bed.sim,
       CONVERGENCE_MS,

@@ -18,6 +18,8 @@ import { scenario } from "../../steps.ts";
 export const NODE_TIMEOUT_MS = 2000;
 /** With these directives, a node restarts with every write that it has applied. */
 export const DURABLE: Directives = { appendonly: "yes", appendfsync: "always" };
+/** With these directives, no write waits for a replica, and a replica that lags or has restarted can be elected. */
+export const ASYNC: Directives = { "async-replication": "yes" };
 /** The network adds up to this much random delay. */
 const JITTER_MS = 0.5;
 

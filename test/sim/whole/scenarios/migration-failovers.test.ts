@@ -1,0 +1,298 @@
+// With default settings, a failover during either kind of slot migration loses no acknowledged write and hides no key.
+import { describe, expect } from "bun:test";
+import { PORT } from "../connection.ts";
+import { cut } from "../steps.ts";
+import { Export, verifyConvergence } from "./support/atomic-migration.ts";
+import {
+  expectWholeSlot,
+  fillSlot,
+  KEYS,
+  moveKeys,
+  moveSlot,
+  openSlot,
+  SLOT,
+} from "./support/key-migration.ts";
+import { bedScenario, keyIn, type Layout, type Testbed } from "./support/testbed.ts";
+
+const LAYOUT: Layout = { replicas: [1, 1, 0] };
+/** The last three masters are a majority without the source and the target. */
+const FIVE_SHARDS: Layout = { replicas: [1, 1, 0, 0, 0] };
+const [FIRST_KEY, NEW_KEY] = [keyIn(SLOT, 0), keyIn(SLOT, "new")];
+/** Less than the time after which a master stops waiting for a replica. */
+const BRIEF_MS = 500;
+
+/** Sends a request and follows its redirects, like a cluster client. */
+async function follow(bed: Testbed, first: string, ...request: string[]): Promise<unknown> {
+  let reply = await bed.server(first).call(...request);
+  for (let hops = 0; hops < 3; hops++) {
+    const [, kind, host] = /^-(ASK|MOVED) \d+ (.*):/.exec(String(reply)) ?? [];
+    const server = bed.cluster.servers.find((each) => each.host === host);
+    if (server === undefined) break;
+    reply = (await server.connect().pipeline([[kind === "ASK" ? "ASKING" : "PING"], request]))[1]!;
+  }
+  return reply;
+}
+
+async function expectAllKeys(bed: Testbed, first: string): Promise<void> {
+  for (let n = 0; n < KEYS; n++) expect(await follow(bed, first, "GET", keyIn(SLOT, n))).toBe(String(n));
+}
+
+async function replace(bed: Testbed, master: string, replica: string): Promise<void> {
+  bed.kill(master);
+  await bed.until(() => bed.isMaster(replica), 20_000);
+  await bed.untilAgreed(20_000);
+}
+
+/** Expects that a reply arrives only after the replica has resumed. */
+async function expectToWaitFor<T>(bed: Testbed, replica: string, request: () => Promise<T>): Promise<T> {
+  bed.pause(replica);
+  const reply = request();
+  expect(await Promise.race([reply, bed.sim.sleep(BRIEF_MS)])).toBeUndefined();
+  bed.resume(replica);
+  return reply;
+}
+
+describe("key by key", () => {
+  const migrateFirstKey = (bed: Testbed, to: string): Promise<unknown> =>
+    bed.server("m0").connect().call("MIGRATE", bed.server(to).host, PORT, FIRST_KEY, 0, 5000);
+
+  async function halfMove(bed: Testbed, to = "m1"): Promise<void> {
+    await fillSlot(bed);
+    await openSlot(bed, "m0", to);
+    await moveKeys(bed, "m0", to, KEYS / 2);
+    expect(await follow(bed, "m0", "SET", NEW_KEY, "written")).toBe("OK");
+  }
+
+  /** Gives the master without slots a replica. */
+  async function replicateSpare(bed: Testbed): Promise<void> {
+    const { shards } = bed.cluster;
+    shards.at(-2)!.push(...shards.pop()!);
+    await bed.must("s1", "CLUSTER REPLICATE $s0");
+    await bed.cluster.untilHealthy();
+  }
+
+  for (const [target, replica] of [
+    ["m1", "r1a"],
+    ["s0", "s1"],
+  ] as const)
+    bedScenario(
+      `the source keeps a key until the replica of ${target} has it`,
+      { ...LAYOUT, spares: 2 },
+      async (bed) => {
+        await replicateSpare(bed);
+        await fillSlot(bed);
+        await openSlot(bed, "m0", target);
+        const reply = expectToWaitFor(bed, replica, () => migrateFirstKey(bed, target));
+        await bed.sim.sleep(BRIEF_MS / 2);
+        expect([bed.keyCount("m0", SLOT), bed.keyCount(target, SLOT)]).toEqual([KEYS, 1]);
+        expect(await reply).toBe("OK");
+      },
+    );
+
+  bedScenario("ASK waits until the source's replica has deleted the key", LAYOUT, async (bed) => {
+    await fillSlot(bed);
+    await openSlot(bed, "m0", "m1");
+    const reply = await expectToWaitFor(bed, "r0a", async () => {
+      void migrateFirstKey(bed, "m1");
+      await bed.until(() => bed.keyCount("m0", SLOT) === KEYS - 1, BRIEF_MS);
+      return bed.server("m0").connect().call("SET", FIRST_KEY, "changed");
+    });
+    expect(reply).toStartWith("-ASK");
+  });
+
+  bedScenario("the source sends no ASK for a slot that has opened during a pause", LAYOUT, async (bed) => {
+    await bed.must("m0", "CLIENT PAUSE 10000 WRITE");
+    await openSlot(bed, "m0", "m1");
+    expect(await bed.call("m0", `SET ${NEW_KEY} 1`)).toStartWith("-TRYAGAIN");
+    await bed.must("m0", "CLIENT UNPAUSE");
+    await bed.sim.until("ASK", async () => String(await bed.call("m0", `GET ${NEW_KEY}`)).startsWith("-ASK"));
+  });
+
+  bedScenario(
+    "the target confirms SETSLOT NODE once its replica knows the new owner",
+    LAYOUT,
+    async (bed) => {
+      await fillSlot(bed);
+      await openSlot(bed, "m0", "m1");
+      await moveKeys(bed, "m0", "m1");
+      for (const name of ["m0", "m1", "m2", "r0a"]) bed.delayBus(name, "r1a", 900);
+      await expectToWaitFor(bed, "r1a", () =>
+        bed.server("m1").connect().must("CLUSTER", "SETSLOT", SLOT, "NODE", bed.server("m1").id),
+      );
+      expect(bed.nameOf(bed.state("r1a").slots.owner(SLOT)?.id)).toBe("m1");
+      await replace(bed, "m1", "r1a");
+      await expectWholeSlot(bed);
+    },
+  );
+
+  for (const failed of [["m0"], ["m1"], ["m0", "m1"], ["m1", "m0"]])
+    bedScenario(
+      `the slot stays open after a failover of ${failed.join(", then ")}`,
+      FIVE_SHARDS,
+      async (bed) => {
+        await halfMove(bed);
+        for (const name of failed) await replace(bed, name, `r${name[1]}a`);
+        const [source, target] = [failed.includes("m0") ? "r0a" : "m0", failed.includes("m1") ? "r1a" : "m1"];
+        expect(bed.openSlots().toSorted()).toEqual(
+          [`${source}: [${SLOT}->-${target}]`, `${target}: [${SLOT}-<-${source}]`].toSorted(),
+        );
+        await expectAllKeys(bed, "m2");
+        await moveSlot(bed, source, target);
+        bed.restart(...failed);
+        await expectWholeSlot(bed);
+        expect(await follow(bed, "m2", "GET", NEW_KEY)).toBe("written");
+      },
+    );
+
+  for (const name of ["m0", "m1", "s0"])
+    bedScenario(
+      `all keys are served after ${name} restarts without files`,
+      { ...LAYOUT, spares: 2, directives: { appendonly: "no" } },
+      async (bed) => {
+        await replicateSpare(bed);
+        await halfMove(bed, name === "s0" ? "s0" : "m1");
+        bed.kill(name);
+        bed.restart(name);
+        await bed.cluster.untilHealthy();
+        await expectAllKeys(bed, "m2");
+      },
+    );
+
+  bedScenario(
+    "the slot stays open after a power failure of a source without replicas",
+    { replicas: [0, 0, 0], directives: { appendonly: "yes", appendfsync: "always" } },
+    async (bed) => {
+      await bed.sim.sleep(2000);
+      await halfMove(bed);
+      bed.server("m0").losePower();
+      bed.restart("m0");
+      await bed.cluster.untilHealthy();
+      await expectAllKeys(bed, "m2");
+    },
+  );
+
+  bedScenario("a slot that was closed stays closed after a failover", LAYOUT, async (bed) => {
+    await fillSlot(bed);
+    await openSlot(bed, "m0", "m1");
+    for (const name of ["m1", "m0"]) await bed.must(name, `CLUSTER SETSLOT ${SLOT} STABLE`);
+    await replace(bed, "m0", "r0a");
+    await expectWholeSlot(bed);
+  });
+});
+
+describe("atomic", () => {
+  /** Starts the migration, and cuts these nodes off just before the target takes the slot. */
+  async function isolateDuringTransfer(bed: Testbed, ...side: string[]): Promise<void> {
+    await fillSlot(bed);
+    const move = await Export.start(bed, "m0", "m1", [SLOT]);
+    await bed.until(() => move.job.phase === "transferring", 5000);
+    bed.partition(...side);
+    await bed.until(() => bed.claims("m1", SLOT), 5000);
+  }
+
+  async function expectConvergence(bed: Testbed): Promise<void> {
+    await bed.sim.sleep(15_000); // the majority replaces or gives up every node that it can
+    await verifyConvergence(bed, [SLOT]);
+    await expectAllKeys(bed, "m2");
+  }
+
+  bedScenario(
+    "the source asks for no transfer until its replica knows of the migration",
+    LAYOUT,
+    async (bed) => {
+      await fillSlot(bed);
+      bed.pause("r0a");
+      const move = await Export.start(bed, "m0", "m1", [SLOT]);
+      await bed.sim.sleep(BRIEF_MS);
+      expect(move.job.phase).toBe("streaming");
+      bed.resume("r0a");
+      expect((await move.result()).phase).toBe("done");
+    },
+  );
+
+  bedScenario(
+    "the target takes the slot only once a replica without the keys is unlisted",
+    LAYOUT,
+    async (bed) => {
+      await fillSlot(bed);
+      bed.pause("r1a");
+      const move = await Export.start(bed, "m0", "m1", [SLOT]);
+      await bed.until(() => bed.claims("m1", SLOT), 10_000);
+      expect((await bed.server("m1").info("replication"))["in_sync_nodes"]).toBe(bed.server("m1").id);
+      expect((await move.result()).phase).toBe("done");
+    },
+  );
+
+  for (const side of [
+    ["m1", "r1a"],
+    ["m0", "m1", "r1a"],
+  ])
+    bedScenario(
+      `a write on the target survives when ${side.join(", ")} are cut off`,
+      FIVE_SHARDS,
+      async (bed) => {
+        await isolateDuringTransfer(bed, ...side);
+        await bed.must("m1", `SET ${NEW_KEY} written`);
+        await expectConvergence(bed);
+        expect(await follow(bed, "m2", "GET", NEW_KEY)).toBe("written");
+      },
+    );
+
+  bedScenario(
+    "the source keeps the keys if the target's replica is elected without the slot",
+    FIVE_SHARDS,
+    async (bed) => {
+      await fillSlot(bed);
+      await Export.start(bed, "m0", "m1", [SLOT]);
+      let heal: (() => void) | undefined;
+      bed.sim.onLog = (host, text) => {
+        if (host !== bed.server("m1").host || !text.startsWith("New configEpoch")) return;
+        heal ??= cut(
+          bed.sim,
+          [bed.server("m1")],
+          ["r0a", "r1a", "m2", "m3", "m4"].map((name) => bed.server(name)),
+        );
+      };
+      await bed.until(() => heal !== undefined, 5000);
+      await bed.sim.sleep(BRIEF_MS);
+      expect(bed.keyCount("m0", SLOT)).toBe(KEYS);
+      bed.kill("m1");
+      heal!();
+      await expectConvergence(bed);
+    },
+  );
+
+  bedScenario(
+    "a replica that hears of the transfer only in the stream keeps the slot",
+    FIVE_SHARDS,
+    async (bed) => {
+      await fillSlot(bed);
+      await Export.start(bed, "m0", "m1", [SLOT]);
+      await bed.until(() => bed.state("m0").slots.leaving.has(SLOT), 5000);
+      for (const name of bed.names) bed.delayBus("m1", name, 60_000);
+      await bed.until(() => bed.claims("m1", SLOT), 5000);
+      await bed.must("m1", `SET ${NEW_KEY} written`);
+      expect(bed.nameOf(bed.state("r1a").slots.owner(SLOT)?.id)).toBe("m1");
+      await replace(bed, "m1", "r1a");
+      expect(await follow(bed, "m2", "GET", NEW_KEY)).toBe("written");
+      await expectAllKeys(bed, "m2");
+    },
+  );
+
+  bedScenario(
+    "the source takes the slot back once its failed target is forgotten",
+    { ...LAYOUT, spares: 1 },
+    async (bed) => {
+      await fillSlot(bed);
+      const move = await Export.start(bed, "m0", "s0", [SLOT]);
+      await bed.until(() => move.job.phase === "transferring", 5000);
+      bed.kill("s0");
+      await bed.sim.sleep(15_000);
+      expect(bed.openSlots()).toEqual([`m0: [${SLOT} frozen for s0]`]);
+      expect(bed.logged("m0", "may have taken them before it failed")).toHaveLength(1);
+      await bed.must("m0", "CLUSTER FORGET $s0");
+      expect((await move.result()).phase).toBe("failed");
+      await expectAllKeys(bed, "m2");
+    },
+  );
+});
