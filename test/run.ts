@@ -34,6 +34,7 @@ const GROUPS: readonly Group[] = [
   { name: "e2e", engine: "release" },
   { name: "unit", engine: "debug", env: MANY_ENGINES },
   { name: "sim", engine: "debug", env: MANY_ENGINES },
+  { name: "model", engine: "release" },
   { name: "conformance", engine: "debug", needsRedis: true },
   {
     name: "no-tricks",
