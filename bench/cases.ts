@@ -282,11 +282,16 @@ export const CASES: Readonly<Record<string, Case>> = {
   },
   failover: {
     run: failover,
-    seconds: 300,
+    seconds: 380,
     topic: "cluster failover time",
     needs: ["redis-server", "redis-cli"],
   },
-  acks: { run: acks, seconds: 120, topic: "cost of cluster-write-acks", needs: ["redis-benchmark"] },
+  acks: {
+    run: acks,
+    seconds: 50,
+    topic: "cost of waiting for replicas; write pauses when one fails",
+    needs: ["redis-benchmark"],
+  },
   sentinel: { run: sentinel, seconds: 240, topic: "Sentinel failover time", needs: ["redis-server"] },
   proxy: {
     run: proxy,
@@ -318,7 +323,7 @@ export const HEADLINE: Readonly<Record<string, Case>> = {
   overhead: CASES["overhead"]!,
   crc16: CASES["crc16"]!,
   start: CASES["start"]!,
-  failover: { ...CASES["failover"]!, run: (options) => failover(options, 1), seconds: 40 },
+  failover: { ...CASES["failover"]!, run: (options) => failover(options, 1), seconds: 55 },
 };
 
 /**

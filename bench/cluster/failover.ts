@@ -7,8 +7,8 @@ import {
   createWithCli,
   type NodeLine,
   untilAgreed,
+  untilElectable,
   untilOk,
-  untilReplicating,
 } from "../../test/support/cluster.ts";
 import { tagsFor } from "../../test/support/load/slots.ts";
 import { freePorts } from "../../test/support/ports.ts";
@@ -29,6 +29,8 @@ const FLAGS = {
 };
 const SETS: readonly (readonly [name: string, start: Start, flags: Flags])[] = [
   ...KINDS.map(([name, start]) => [name, start, FLAGS] as const),
+  // As in Redis, such a failover can lose writes.
+  ["slotmesh, async-replication yes", startSlotmesh, { ...FLAGS, "async-replication": "yes" }],
   ["slotmesh, cluster-fast-fail yes", startSlotmesh, { ...FLAGS, "cluster-fast-fail": "yes" }],
 ];
 /** Requests per second from each client of the background load. */
@@ -80,7 +82,7 @@ class Shards {
     const ports = this.#servers.map(({ port }) => port);
     await untilOk(ports);
     const nodes = await untilAgreed(ports);
-    await untilReplicating(nodes.filter((node) => !isMaster(node)).map(({ port }) => port));
+    await untilElectable(nodes.filter((node) => !isMaster(node)).map(({ port }) => port));
     return nodes;
   }
 

@@ -1,37 +1,112 @@
-// Benchmark: the cost of delaying the reply to a write until a replica has acknowledged it. The same load
-// runs against a master with one replica, with `cluster-write-acks` set to 0 and to 1.
+// Benchmark: what it costs that a write waits for the in-sync list. It uses three masters with default settings, of which
+// the first has a replica and receives the writes.
+import type { Scope } from "../../test/support/cleanup.ts";
+import { info, untilElectable } from "../../test/support/cluster.ts";
 import { eventually } from "../../test/support/eventually.ts";
-import { setAndGet } from "../groups/rows.ts";
-import { fill, withScope } from "../load.ts";
-import { measureRows, presentRows, type Variant } from "../peers/groups.ts";
+import { type Flags, type Server, start, type StartOptions } from "../../test/support/servers.ts";
+import { RANDOM } from "../generator/tracks.ts";
+import { infoField, valueOf, withScope } from "../load.ts";
+import { measureRows, presentRows, type Row } from "../peers/groups.ts";
 import { deploy } from "../peers/index.ts";
-import { SLOTMESH } from "../peers/products.ts";
-import { P50, THROUGHPUT } from "../peers/tables.ts";
-import { clusterShard } from "../peers/topologies.ts";
-import type { Findings, Options } from "../report.ts";
+import { SLOTMESH, untilWarm } from "../peers/products.ts";
+import { P50, P99, THROUGHPUT } from "../peers/tables.ts";
+import { addReplica, joinThreeMasters } from "../peers/topologies.ts";
+import { waitsDuring } from "../probe.ts";
+import { type Findings, inTurns, median, mergeFindings, type Options } from "../report.ts";
 
-const KEYS = 100_000;
-const RATIO_NAME = "requests/s with cluster-write-acks 1 against 0";
+/** A hash tag of the first master. */
+const TAG = "{b}";
+const SET = { command: ["SET", `${TAG}:${RANDOM}`, valueOf(0)], range: 10_000 };
+const LOADS: readonly Row[] = [
+  { ...SET, name: "SET, pipeline 16", pipeline: 16, requests: 100_000 },
+  { ...SET, name: "SET", pipeline: 1, requests: 10_000 },
+  { ...SET, name: "SET, 1 client", clients: 1, pipeline: 1, requests: 1000 },
+];
+const ASYNC = "async-replication yes";
+const SIGNALS = ["SIGKILL", "SIGTERM", "SIGSTOP"] as const;
+/** How long the client writes before a signal. */
+const STEADY_MS = 200;
+
+type Nodes = readonly [master: Server, replica: Server, ...voters: Server[]];
+
+const startNode = (scope: Scope, flags: Flags, options: StartOptions = {}): Promise<Server> =>
+  start(scope, SLOTMESH.name, SLOTMESH.command, { "cluster-enabled": "yes", ...flags }, options);
+
+async function startCluster(scope: Scope, flags: Flags): Promise<Nodes> {
+  const [replica, ...masters] = await Promise.all(Array.from({ length: 4 }, () => startNode(scope, flags)));
+  await Promise.all([replica!, ...masters].map(untilWarm));
+  await joinThreeMasters(masters);
+  await addReplica(replica!, masters);
+  await untilElectable([replica!.port]);
+  return [masters[0]!, replica!, ...masters.slice(1)];
+}
+
+function compareWithAsync(nodes: Nodes, options: Options): Promise<Findings> {
+  return withScope(async (scope) => {
+    const variants = [
+      { ...(await deploy(scope, async () => nodes, SLOTMESH)), name: "default" },
+      {
+        ...(await deploy(scope, () => startCluster(scope, { "async-replication": "yes" }), SLOTMESH)),
+        name: ASYNC,
+      },
+    ];
+    const results = await measureRows(variants, LOADS, options);
+    if (nodes[0].child.output.includes("from the in-sync list"))
+      throw new Error("the replica left the in-sync list, so some writes did not wait for it");
+    return presentRows(results, {
+      title: "cost of waiting for the replica",
+      note: "appendfsync always; the replica shares its master's machine and disk",
+      metrics: [THROUGHPUT, P50, P99],
+      ratios: [
+        { name: `requests/s against ${ASYNC}`, metric: THROUGHPUT, subject: "default", baseline: ASYNC },
+      ],
+    });
+  });
+}
+
+/** Returns the longest that one client waits for a write while `work` runs. */
+async function longestWriteMs({ port }: Server, work: () => Promise<unknown>): Promise<number> {
+  const { worstMs } = await waitsDuring(port, () => Bun.sleep(STEADY_MS).then(work), `INCR ${TAG}:probe`);
+  if ((await infoField(port, "stats", "total_error_replies")) > 0) throw new Error("a write got an error");
+  return worstMs;
+}
+
+async function measurePauses(scope: Scope, [master, firstReplica]: Nodes, rounds: number): Promise<Findings> {
+  const { port, dir } = firstReplica;
+  let replica = firstReplica;
+  const isAlone = async (): Promise<boolean> =>
+    (await info(master.port, "replication"))["in_sync_nodes"]?.split(" ").length === 1;
+  const subjects = [undefined, ...SIGNALS];
+  const samples = await inTurns(subjects, rounds, async (signal) => {
+    if (signal === undefined) return longestWriteMs(master, () => Bun.sleep(STEADY_MS));
+    const pauseMs = await longestWriteMs(master, async () => {
+      replica.child.kill(signal);
+      await eventually(isAlone, "the master has removed its replica from the in-sync list");
+    });
+    if (signal === "SIGSTOP") replica.child.kill("SIGCONT");
+    else {
+      await replica.child.exited;
+      // A warm-up would compete with the next measurement for the cores.
+      replica = await startNode(scope, { "warm-up": "no" }, { port, dir });
+    }
+    await untilElectable([port]);
+    return pauseMs;
+  });
+  const results = subjects.map((signal = "no signal", i) => [signal, samples[i]!] as const);
+  const table = {
+    title: "longest pause of writes after a signal to the replica",
+    note: `milliseconds; one client writes without a pipeline; ${rounds} rounds`,
+    columns: ["", "median", "worst"],
+    rows: results.map(([name, each]) => [name, median(each).toFixed(1), Math.max(...each).toFixed(1)]),
+  };
+  const figures = Object.fromEntries(results.map(([name, each]) => [`${name}: pause ms`, median(each)]));
+  return { tables: [table], figures };
+}
 
 export function run(options: Options): Promise<Findings> {
   return withScope(async (scope) => {
-    const shard = await deploy(scope, clusterShard({}), SLOTMESH);
-    const master = shard.admins[0]!;
-    await fill(shard, KEYS);
-    const withAcks = (count: number): Variant => ({
-      ...shard,
-      name: `acks ${count}`,
-      prepare: async () => {
-        await master.ok("CONFIG", "SET", "cluster-write-acks", count);
-        await eventually(async () => (await master.ask("SET", "first", 1)) === "OK", "writes are accepted");
-      },
-    });
-    const rows = setAndGet(KEYS, { 1: 100_000, 16: 1_000_000 });
-    return presentRows(await measureRows([withAcks(0), withAcks(1)], rows, options), {
-      title: "cost of cluster-write-acks",
-      note: "one replica on the same machine",
-      metrics: [THROUGHPUT, P50],
-      ratios: [{ name: RATIO_NAME, metric: THROUGHPUT, subject: "acks 1", baseline: "acks 0" }],
-    });
+    const nodes = await startCluster(scope, {});
+    const costs = await compareWithAsync(nodes, options);
+    return mergeFindings([costs, await measurePauses(scope, nodes, options.rounds)]);
   });
 }

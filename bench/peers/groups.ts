@@ -9,7 +9,7 @@ import { type BenchedServer, measureWorkload, type Samples } from "./rounds.ts";
 import { type Metric, THROUGHPUT } from "./tables.ts";
 import { EXECUTED, workload, type Workload } from "./workloads.ts";
 
-export interface Row extends Partial<Pick<Workload, "refill" | "floorValueBytes" | "warmUps">> {
+export interface Row extends Partial<Pick<Workload, "clients" | "refill" | "floorValueBytes" | "warmUps">> {
   readonly name: string;
   readonly command: readonly string[];
   readonly pipeline: number;
@@ -100,7 +100,7 @@ export function presentRows(results: Results, { title, note, metrics, ratios }: 
     });
     return {
       title: `${title}: ${label}, ${unit}`,
-      note: `${note}; redis-benchmark with 50 clients; medians of interleaved rounds and of their ratios`,
+      note: `${note}; redis-benchmark with 50 clients by default; medians of interleaved rounds and of their ratios`,
       columns: ["load", ...servers, ...quotients.map(({ above, below }) => `${above} / ${below}`)],
       rows,
     };

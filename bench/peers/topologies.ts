@@ -3,7 +3,7 @@ import type { Scope } from "../../test/support/cleanup.ts";
 import { untilAgreed, untilOk } from "../../test/support/cluster.ts";
 import { attachReplica, untilLinked } from "../../test/support/replication/replication.ts";
 import { type Flags, ownAllSlots, type Server } from "../../test/support/servers.ts";
-import { type Product, startProduct } from "./products.ts";
+import { OURS, type Product, startProduct } from "./products.ts";
 
 /** Starts a product's servers. Clients connect to the first one. */
 export type Topology = (scope: Scope, product: Product) => Promise<readonly [Server, ...Server[]]>;
@@ -33,24 +33,36 @@ export const replicatedMaster: Topology = async (scope, product) => {
   return [master, replica];
 };
 
-/** A master of all slots and its replica, in cluster mode. */
+/** A master of all slots and its replica, in cluster mode. Replication is asynchronous, because a peer has no other kind. */
 export function clusterShard(flags: Flags): Topology {
   return async (scope, product) => {
-    const startNode = (): Promise<Server> => startProduct(scope, product, { ...CLUSTER_MODE, ...flags });
+    const all = { ...CLUSTER_MODE, ...(product.name === OURS && { "async-replication": "yes" }), ...flags };
+    const startNode = (): Promise<Server> => startProduct(scope, product, all);
     const [master, replica] = await Promise.all([startNode(), startNode()]);
     await ownAllSlots(master);
-    const admin = await replica.connect();
-    await admin.ok("CLUSTER", "MEET", "127.0.0.1", master.port);
-    await untilAgreed([master.port, replica.port]);
-    await admin.ok("CLUSTER", "REPLICATE", await (await master.connect()).text("CLUSTER", "MYID"));
-    await untilLinked(admin);
+    await addReplica(replica, [master]);
     return [master, replica];
   };
+}
+
+/** Joins a node to the cluster of `masters`, as a replica of the first. */
+export async function addReplica(replica: Server, masters: readonly Server[]): Promise<void> {
+  const master = masters[0]!;
+  const admin = await replica.connect();
+  await admin.ok("CLUSTER", "MEET", "127.0.0.1", master.port);
+  await untilAgreed([...masters, replica].map(({ port }) => port));
+  await admin.ok("CLUSTER", "REPLICATE", await (await master.connect()).text("CLUSTER", "MYID"));
+  await untilLinked(admin);
 }
 
 export const threeMasters: Topology = async (scope, product) => {
   const startNode = (): Promise<Server> => startProduct(scope, product, CLUSTER_MODE);
   const servers = await Promise.all([startNode(), startNode(), startNode()]);
+  await joinThreeMasters(servers);
+  return servers;
+};
+
+export async function joinThreeMasters(servers: readonly Server[]): Promise<void> {
   const ports = servers.map(({ port }) => port);
   for (const [i, server] of servers.entries()) {
     const client = await server.connect();
@@ -60,5 +72,4 @@ export const threeMasters: Topology = async (scope, product) => {
   }
   await untilAgreed(ports);
   await untilOk(ports);
-  return servers;
-};
+}
