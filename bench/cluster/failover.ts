@@ -29,9 +29,9 @@ const FLAGS = {
 };
 const SETS: readonly (readonly [name: string, start: Start, flags: Flags])[] = [
   ...KINDS.map(([name, start]) => [name, start, FLAGS] as const),
+  ["slotmesh, cluster-fast-fail no", startSlotmesh, { ...FLAGS, "cluster-fast-fail": "no" }],
   // As in Redis, such a failover can lose writes.
   ["slotmesh, async-replication yes", startSlotmesh, { ...FLAGS, "async-replication": "yes" }],
-  ["slotmesh, cluster-fast-fail yes", startSlotmesh, { ...FLAGS, "cluster-fast-fail": "yes" }],
 ];
 /** Requests per second from each client of the background load. */
 const LOAD_RATE = 200;

@@ -18,14 +18,16 @@ import { type Findings, inTurns, median, mergeFindings, type Options } from "../
 const TAG = "{b}";
 const SET = { command: ["SET", `${TAG}:${RANDOM}`, valueOf(0)], range: 10_000 };
 const LOADS: readonly Row[] = [
-  { ...SET, name: "SET, pipeline 16", pipeline: 16, requests: 100_000 },
-  { ...SET, name: "SET", pipeline: 1, requests: 10_000 },
-  { ...SET, name: "SET, 1 client", clients: 1, pipeline: 1, requests: 1000 },
+  { ...SET, name: "SET, pipeline 16", pipeline: 16, requests: 64_000 },
+  { ...SET, name: "SET", pipeline: 1, requests: 5000 },
+  { ...SET, name: "SET, 1 client", clients: 1, pipeline: 1, requests: 500 },
 ];
 const ASYNC = "async-replication yes";
 const SIGNALS = ["SIGKILL", "SIGTERM", "SIGSTOP"] as const;
 /** How long the client writes before a signal. */
 const STEADY_MS = 200;
+/** For the nodes whose speed is not measured. A warm-up would compete with the others for the cores. */
+const NO_WARM_UP = { "warm-up": "no" };
 
 type Nodes = readonly [master: Server, replica: Server, ...voters: Server[]];
 
@@ -33,12 +35,14 @@ const startNode = (scope: Scope, flags: Flags, options: StartOptions = {}): Prom
   start(scope, SLOTMESH.name, SLOTMESH.command, { "cluster-enabled": "yes", ...flags }, options);
 
 async function startCluster(scope: Scope, flags: Flags): Promise<Nodes> {
-  const [replica, ...masters] = await Promise.all(Array.from({ length: 4 }, () => startNode(scope, flags)));
-  await Promise.all([replica!, ...masters].map(untilWarm));
-  await joinThreeMasters(masters);
-  await addReplica(replica!, masters);
-  await untilElectable([replica!.port]);
-  return [masters[0]!, replica!, ...masters.slice(1)];
+  const shard = await Promise.all([startNode(scope, flags), startNode(scope, flags)]);
+  const voters = await Promise.all([1, 2].map(() => startNode(scope, { ...flags, ...NO_WARM_UP })));
+  const [master, replica] = shard;
+  await Promise.all(shard.map(untilWarm));
+  await joinThreeMasters([master, ...voters]);
+  await addReplica(replica, [master, ...voters]);
+  await untilElectable([replica.port]);
+  return [master, replica, ...voters];
 }
 
 function compareWithAsync(nodes: Nodes, options: Options): Promise<Findings> {
@@ -86,8 +90,7 @@ async function measurePauses(scope: Scope, [master, firstReplica]: Nodes, rounds
     if (signal === "SIGSTOP") replica.child.kill("SIGCONT");
     else {
       await replica.child.exited;
-      // A warm-up would compete with the next measurement for the cores.
-      replica = await startNode(scope, { "warm-up": "no" }, { port, dir });
+      replica = await startNode(scope, NO_WARM_UP, { port, dir });
     }
     await untilElectable([port]);
     return pauseMs;
