@@ -38,6 +38,7 @@ async function startBus(): Promise<BusNode> {
     busPort: port + 10_000,
     nodeTimeoutMs: DETECTION_MS,
     validityFactor: 0,
+    isAsync: true, // a replica that never syncs is in no in-sync list
     hostname: "ours.example",
   });
   scope.defer(() => node.stop());
