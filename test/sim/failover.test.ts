@@ -240,7 +240,8 @@ describe("master failure", () => {
 
   test("a replica with the previous master's data replaces a promoted sibling that it never reached", () => {
     for (let seed = 1; seed <= repetitions(2, 5); seed++) {
-      const world = new World({ seed, masters: 3, replicas: 6 });
+      // With one redis-server among three masters, the two crashed nodes could be two of the shard's three voters.
+      const world = new World({ seed, masters: 3, replicas: 6, compact: seed % 2 === 1 });
       world.crash("m0");
       const siblings = [world.node("r0"), world.node("r3")];
       world.runUntil(() => siblings.some((node) => takesOver(world, node.name)()), FAILOVER_MS + 1000);

@@ -36,7 +36,8 @@ test.each(SEEDS)("seed %d: a master with a full disk keeps serving and is not re
 
 describe("when a master crashes", () => {
   test.each(SEEDS)("seed %d: a replica with a full disk lets its sibling take over", (seed) => {
-    const world = new World({ seed, masters: 3, replicas: 6 });
+    // With one redis-server among three masters, m0 and r0 would be two of the shard's three voters.
+    const world = new World({ seed, masters: 3, replicas: 6, compact: seed % 2 === 1 });
     world.fillDisk("r0");
     world.crash("m0");
     world.runUntil(() => isMaster(world.node("r3").machine.state.myself), FAILOVER_MS);

@@ -64,8 +64,10 @@ export function hasJoinedList(replica: SimNode, { state }: SimNode): boolean {
   if (replica.link !== "up") return false;
   if (!mayList(state, state.nodes.get(replica.id))) return true;
   const { record, voters } = ownShard(state)!;
-  const informed = replica.supportsCompact ? [replica.id] : voters!.sets.flat();
-  return (
-    lists(record, replica.id) && voters!.sets.length === 1 && informed.every((id) => state.term!.acks.has(id))
-  );
+  const { acks, uninformed } = state.term!;
+  // A foreign candidate brings no record, so the voters need it.
+  const isKnown = replica.supportsCompact
+    ? acks.has(replica.id)
+    : [...uninformed].every((id) => id === state.myself.id);
+  return lists(record, replica.id) && voters!.sets.length === 1 && isKnown;
 }

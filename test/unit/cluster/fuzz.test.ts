@@ -86,6 +86,7 @@ function inSyncMessage(random: Random, { state }: OneNode): Body {
   const message = encodeOwnMessage(
     random.pick<OwnMessage>([
       { type: "record", record, voters },
+      { type: "recordNotice", record },
       { type: "promiseRequest", record, epoch: epoch() },
       { type: "recordReply", record, promisedEpoch: epoch(), isPromised, hasVoters },
       { type: "recordReply", record, promisedEpoch: 0, isPromised, hasVoters },
@@ -98,7 +99,7 @@ function inSyncMessage(random: Random, { state }: OneNode): Body {
   if (random.chance(0.8)) return message;
   const damage = (digits: string): string => (random.chance(0.2) ? random.pick(DAMAGED_NUMBERS) : digits);
   const payload = bytesOf(byteText(message.payload).replaceAll(/\b\d{1,15}\b/g, damage));
-  return { ...message, kind: random.chance(0.8) ? message.kind : random.below(28), payload };
+  return { ...message, kind: random.chance(0.8) ? message.kind : random.below(30), payload };
 }
 
 function body(random: Random): Body {

@@ -11,8 +11,8 @@ test.each([
   ["in one epoch, the greater offset wins", [2, 11], [2, 10]],
   ["a greater offset wins without an epoch", [NO_EPOCH, 11], [5, 10]],
   ["a greater offset wins against data without an epoch", [5, 11], [NO_EPOCH, 10]],
-] as const)("%s", (_, ...pairs) => {
-  const [a, b] = pairs.map(([epoch, offset]) => ({ epoch, offset }));
+] as const)("%s", (_, first, second) => {
+  const [a, b] = [first, second].map(([epoch, offset]) => ({ epoch, offset }));
   expect([isAhead(a!, b!), isAhead(b!, a!), isAhead(a!, a!)]).toEqual([true, false, false]);
 });
 

@@ -49,6 +49,7 @@ test.each<[number, OwnMessage, string]>([
   [24, { type: "statusReply", ...stamped, session: "1f" }, "-1 0 3 900 1f"],
   [25, { type: "takeOver" }, ""],
   [26, { type: "nomination", ...stamped }, "-1 0 3 900"],
+  [27, { type: "recordNotice", record }, TEXT],
 ])("a message of kind %d has fixed bytes", (kind, message, text) => {
   expect(encodeOwnMessage(message)).toEqual(moduleMessage(kind, text));
   expect(decodeOwnMessage(moduleMessage(kind, text))).toEqual(message);
