@@ -28,6 +28,7 @@ import {
 } from "./failover/successor.ts";
 import { challenge } from "./failover/in-sync/list-changes.ts";
 import { isUnelectedClaim, releaseForeignShard } from "./failover/in-sync/records.ts";
+import { restoreForgottenRole } from "./failover/in-sync/recovery.ts";
 import { postponeDemotion, resumeDemotions } from "./gossip/demotions.ts";
 import { broadcastPong } from "./gossip/heartbeats.ts";
 import { RESTART_DELAY_MS } from "./health.ts";
@@ -59,7 +60,9 @@ export function applyClaims(step: StepContext, sender: ClusterNode, header: Head
   const { state } = step;
   dropFlags(sender, FLAG_NOFAILOVER);
   addFlags(sender, header.flags & FLAG_NOFAILOVER);
-  if (state.isLoading || postponeDemotion(step, sender, header)) return;
+  if (state.isLoading) return;
+  restoreForgottenRole(step, header);
+  if (postponeDemotion(step, sender, header)) return;
   if (header.master === null && isUnelectedClaim(state, sender, header)) return challenge(step, true);
   // Update the sender's configEpoch here, together with its slots, and not in `applyHeader`. Otherwise the
   // sender could appear to own slots that it has given away, under its new epoch, and the new owner's claim

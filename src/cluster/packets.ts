@@ -215,8 +215,8 @@ function handleHeartbeat(
   body: Heartbeat,
 ): void {
   const dialect = dialectOf(link, header, body.extensions.attributes, known?.dialect);
-  if (known !== undefined && dialect === "slotmesh" && header.master === null && link.isRecordSent !== true)
-    sendRecordOnNewLink(step, link, known);
+  if (known !== undefined && dialect === "slotmesh" && link.isRecordSent !== true)
+    sendRecordOnNewLink(step, link, known, header);
   if (body.type !== "pong") {
     if (known !== undefined) known.dialect = dialect; // the reply must already carry the attributes
     replyToHeartbeat(step, link, known, header, body.type);

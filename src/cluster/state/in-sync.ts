@@ -80,6 +80,8 @@ export interface Term {
   readonly challenge: { readonly sinceMs: number; readonly isClaim: boolean } | undefined;
   /** Since when fewer replicas have been in sync than `cluster-write-acks` requires. */
   readonly shortSinceMs: number | undefined;
+  /** True once that many replicas have been in sync. */
+  readonly hadEnough: boolean;
   readonly resignedAtMs: number;
 }
 

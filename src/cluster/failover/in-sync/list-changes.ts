@@ -139,6 +139,7 @@ function newTerm(step: StepContext, needsQuorum: boolean): Term {
     uninformed: new Set(neighboursOf(step).voters),
     challenge: undefined,
     shortSinceMs: undefined,
+    hadEnough: false,
     resignedAtMs: -Infinity,
   };
 }

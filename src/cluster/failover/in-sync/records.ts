@@ -123,11 +123,12 @@ export function sendRecordReply(step: StepContext, node: ClusterNode, shardId: s
 }
 
 /** A master whose directory was replaced with an old copy must learn of its record before it serves. */
-export function sendRecordOnNewLink(step: StepContext, link: Link, peer: ClusterNode): void {
+export function sendRecordOnNewLink(step: StepContext, link: Link, peer: ClusterNode, header: Header): void {
   const { shards } = step.state;
   link.isRecordSent = true;
   const record = shards.size > 0 ? shards.get(step.state.shardIdOf(peer))?.record : undefined;
-  if (record !== undefined) step.send(link.id, encodeOwnMessage({ type: "recordNotice", record }));
+  if (record !== undefined && (header.master === null || record.master === peer.id))
+    step.send(link.id, encodeOwnMessage({ type: "recordNotice", record }));
 }
 
 export function handleRecord(

@@ -6,6 +6,7 @@
 //    every listed node, because any disk may be the only intact one.
 //
 // If that node is the master itself, it wins a new epoch. Otherwise it asks that node to take over.
+import { forEachSlot } from "../../../base/slot-bitmap.ts";
 import { isAhead, NO_POSITION, type Position } from "../../../log/position.ts";
 import type { Header, NodeId } from "../../bus/message.ts";
 import type { OwnMessage } from "../../bus/own-messages.ts";
@@ -18,8 +19,8 @@ import {
   isMaster,
   isSuspectedOrFailed,
 } from "../../node.ts";
-import { becomeReplicaOf } from "../../roles.ts";
-import { type MasterStatus, type NodeStatus, SERVING } from "../../state/in-sync.ts";
+import { becomeMaster, becomeReplicaOf } from "../../roles.ts";
+import { type MasterStatus, type NodeStatus, recovering, SERVING } from "../../state/in-sync.ts";
 import type { StepContext } from "../../step-context.ts";
 import { isVoter } from "../majority.ts";
 import { startForced } from "../manual-failover.ts";
@@ -107,6 +108,27 @@ function isCutOffFrom(
   const isAlive = (node: ClusterNode): boolean =>
     lists(record, node.id) && !isReachable(node) && !hasFailed(node);
   return nodes.some(isAlive) && canReachQuorum(state, voters?.sets ?? []);
+}
+
+/**
+ * Call for each heartbeat. A replica that the record names as master has an old copy of nodes.conf, from before its
+ * promotion. It takes the role and the slots that its replicas report, and then recovers like any restarted master.
+ */
+export function restoreForgottenRole(step: StepContext, header: Header): void {
+  const { state } = step;
+  const { myself, slots } = state;
+  if (header.master !== myself.id || isMaster(myself) || state.saveError !== undefined) return;
+  const record = ownRecord(state);
+  const knownEpoch = Math.max(myself.configEpoch, state.masterOf(myself)?.configEpoch ?? 0);
+  if (record?.master !== myself.id || !record.isBinding || header.configEpoch <= knownEpoch) return;
+  step.beginDurableChange();
+  step.log("warning", "The cluster configuration file is outdated: this node was promoted to master later.");
+  myself.configEpoch = header.configEpoch;
+  becomeMaster(step);
+  forEachSlot(header.slots, (slot) => slots.assign(slot, myself));
+  state.election = { phase: "idle" };
+  state.manual = { phase: "idle" };
+  state.status = recovering(step.nowMs);
 }
 
 /** Two nodes compare their positions only under the same record, and a candidate needs the latest voter sets. */

@@ -20,12 +20,14 @@ export function resignIfUnable(step: StepContext): boolean {
   );
   const isInSync = ({ id }: ClusterNode): boolean => keyspace.replicaProgress?.(id)?.phase === "inSync";
   // The replicas must be enough without this master. A dead one has been flagged FAIL after two node timeouts.
-  const isShort = replicas.filter(isInSync).length < options.writeAcks && replicas.length > options.writeAcks;
+  const hasEnough = replicas.filter(isInSync).length >= options.writeAcks;
+  const isShort = !hasEnough && replicas.length > options.writeAcks;
   const shortSinceMs = isShort ? (state.term!.shortSinceMs ?? nowMs) : undefined;
-  const term = (state.term = { ...state.term!, shortSinceMs });
+  const term = (state.term = { ...state.term!, shortSinceMs, hadEnough: state.term!.hadEnough || hasEnough });
   const isCutOff = nowMs - (shortSinceMs ?? nowMs) > 2 * options.nodeTimeoutMs;
   const listed = replicas.filter(({ id }) => lists(ownRecord(state), id));
-  const successors = isCutOff ? listed.filter((node) => !isReachable(node)) : [];
+  // If no replica has ever connected, the cause may be a setting that would stop each successor too.
+  const successors = isCutOff ? listed.filter((node) => term.hadEnough || !isReachable(node)) : [];
   if (replication.isDiskFailing === true) successors.push(...listed.filter(isInSync));
   if (successors.length === 0 || myself.slotCount === 0) return false;
   if (nowMs - term.resignedAtMs < ASK_EVERY_MS) return true;

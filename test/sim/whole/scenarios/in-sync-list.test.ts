@@ -148,6 +148,16 @@ describe("a master that is cut off", () => {
       },
     );
 
+  bedScenario("from replication alone yields if it needs a replica", layout(2, ONE_ACK), async (bed) => {
+    const writer = await SetWriter.start(bed);
+    const isReplaced = () => {
+      for (const replica of ["r0a", "r0b"]) if (bed.masterOf(replica) === "m0") bed.stallReplication(replica);
+      return !bed.isMaster("m0");
+    };
+    await bed.until(isReplaced, LONG_MS);
+    await writer.untilAcked(LONG_MS);
+  });
+
   bedScenario("cannot take its slots back with an epoch that nobody voted for", layout(1), async (bed) => {
     const writer = await SetWriter.start(bed);
     bed.partition("m0");
@@ -257,6 +267,20 @@ describe("a master with a damaged disk", () => {
       expect(await writer.untilAcked(LONG_MS)).toBe("s0");
     },
   );
+
+  bedScenario("yields if its directory predates its promotion", layout(1), async (bed) => {
+    const writer = await SetWriter.start(bed);
+    const rollBack = copyFiles(bed, "r0a");
+    await bed.must("r0a", "CLUSTER FAILOVER");
+    await bed.until(() => bed.isMaster("r0a"), 2000);
+    await writer.untilAcked(2000);
+    bed.kill("m0", "r0a");
+    rollBack();
+    bed.restart("m0");
+    await bed.sim.sleep(LONG_MS);
+    bed.restart("r0a");
+    expect(await writer.untilAcked(LONG_MS)).toBe("m0");
+  });
 
   bedScenario("overwrites no replica after its directory was rolled back", layout(1), async (bed) => {
     const writer = await SetWriter.start(bed);
