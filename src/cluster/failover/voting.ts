@@ -20,7 +20,7 @@ import {
 import { electionMs } from "../options.ts";
 import type { ClusterState } from "../state.ts";
 import type { StepContext } from "../step-context.ts";
-import { promiseWithVote, reasonNotToElect } from "./in-sync/campaign.ts";
+import { NO_PROMISE, promiseWithVote, reasonNotToElect } from "./in-sync/campaign.ts";
 import { ASK_EVERY_MS, isVoter } from "./majority.ts";
 
 /**
@@ -76,19 +76,20 @@ function reasonToRefuse(step: StepContext, sender: ClusterNode, header: Header):
   //    master's.
   if (header.currentEpoch <= master.configEpoch)
     return "its master's configEpoch has already reached this epoch";
-  // 7. The candidate must have every committed write.
+  // 7. The candidate must have every committed write. One that only lacks the promise still takes part in check 9,
+  //    or a voter that prefers it would never switch to a sibling.
   const dataLossRisk = reasonNotToElect(state, sender);
-  if (dataLossRisk !== undefined) return dataLossRisk;
+  if (dataLossRisk !== undefined && dataLossRisk !== NO_PROMISE) return dataLossRisk;
   // 8. No other node may be taking slots from the master in an atomic migration.
   if (master.pendingTransfers.some((transfer) => isTransferPending(step, transfer)))
     return "slots of its master are being transferred to another node";
   // 9. If this node recently voted for a sibling, that sibling may have won. Give it time to announce itself
   //    before voting for another replica of the same master.
   const chosen = preferredCandidate(step, master);
-  if (chosen === undefined) return undefined;
+  if (chosen === undefined) return dataLossRisk;
   master.votedFor = updatePreference(step, chosen, sender);
   return chosen.id === sender.id && chosen.nextCandidate === undefined
-    ? undefined
+    ? dataLossRisk
     : "can't vote about this master again so soon";
 }
 

@@ -129,13 +129,15 @@ function findUnpromised(state: ClusterState, candidate: ClusterNode): StoredShar
   return stored?.record.isBinding === true ? stored : undefined;
 }
 
+export const NO_PROMISE = "it has no promise for this epoch";
+
 /** Returns the reason why a candidate must not get Redis's vote. A slotmesh candidate asks for the promise first. */
 export function reasonNotToElect(state: ClusterState, candidate: ClusterNode): string | undefined {
   const stored = findUnpromised(state, candidate);
   if (stored === undefined) return undefined;
   if (!lists(stored.record, candidate.id)) return "it is not in the in-sync list of its shard";
   const isFree = candidate.release !== "current" && stored.promisedEpoch < state.currentEpoch;
-  return isFree ? undefined : "it has no promise for this epoch";
+  return isFree ? undefined : NO_PROMISE;
 }
 
 /** Call with each vote. A foreign candidate asks for no promise, so the vote implies one. */
