@@ -153,7 +153,7 @@ describe("master failure", () => {
 
   test("the replica with the highest offset is promoted", () => {
     for (let seed = 1; seed <= repetitions(2, 10); seed++) {
-      const world = new World({ seed, masters: 3, replicas: 6 });
+      const world = new World({ seed, masters: 3, replicas: 6, options: { fastFail: "no" } });
       world.node("m0").offset = 5000;
       world.run(2500);
       world.crash("m0");
