@@ -154,6 +154,7 @@ export function isUnelectedClaim(
   claimant: ClusterNode,
   { configEpoch, slots }: Pick<Header, "configEpoch" | "slots">,
 ): boolean {
+  if (state.saveError !== undefined) return false; // this node may have had to ignore that record
   const master = state.shardMasterOf(state.myself);
   if (master === undefined || master === claimant || configEpoch < master.configEpoch) return false;
   if (claimant.release !== "current" || !isInOwnShard(state, claimant)) return false;
