@@ -181,6 +181,11 @@ scenario(
       reason: "a master notifies its replicas of open slots",
       ignored: /\*2\\r\\n\$4\\r\\nECHO\\r\\n\$\d+\\r\\nslotmesh:(migrating|importing|settled) [\w ]+\\r\\n/g,
     },
+    {
+      reason: "a master notifies its replicas of the slots that it has claimed",
+      ignored:
+        /\*1\\r\\n\$5\\r\\nMULTI\\r\\n\*2\\r\\n\$4\\r\\nECHO\\r\\n\$\d+\\r\\nslotmesh:claimed [\w ]+\\r\\n\*1\\r\\n\$4\\r\\nEXEC\\r\\n/g,
+    },
   ],
 );
 
