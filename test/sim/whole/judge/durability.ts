@@ -4,9 +4,8 @@
 // or unreachable one, or in the AOF of a node with `appendfsync always`. A copy that a node discards by itself, for
 // example in a full sync, excuses nothing.
 //
-// Only the copies of current nodes count. A node is current if it had the newest acknowledged write when the client got
-// the reply, and is not a replica with `cluster-replica-no-failover`. A master that has continued without a replica
-// does not wait for that replica after a restart, and cannot know that its own disk has lost writes.
+// A replica's copy counts only as far as the replica has been current: it had a write when the client got the reply. The
+// copy in an outdated process counts only with `appendfsync always`, and no copy counts with `cluster-replica-no-failover`.
 import type { DiskImage } from "../../io/disk.ts";
 import type { Cluster } from "../cluster.ts";
 import type { Server } from "../server.ts";
@@ -35,7 +34,10 @@ export class Durability {
   readonly #premature = new Set<Write>();
   /** For each unacknowledged write, the number of copies that faults have destroyed. */
   readonly #endedCopies = new Map<Write, number>();
+  /** The nodes that had the newest write when it was acknowledged. */
   #current: readonly Server[];
+  /** The number of the last write for which each server was current. */
+  readonly #lastNumbers = new Map<Server, number>();
 
   /** @param excusesLosses false if every acknowledged write must survive, whichever copies are destroyed */
   constructor(
@@ -55,8 +57,16 @@ export class Durability {
     if (copies.length + (this.#endedCopies.get(write) ?? 0) <= requiredAcksOf(write.server))
       this.#premature.add(write);
     if (write.process.isAlive) this.#destroyed.delete(write);
-    if (write === this.probe.newestAcked)
-      this.#current = copies.filter((server) => server === write.server || !isBarred(server));
+    if (write !== this.probe.newestAcked) return;
+    this.#current = copies.filter((server) => server === write.server || !isBarred(server));
+    for (const server of this.#current) this.#lastNumbers.set(server, write.number);
+  }
+
+  #counts(server: Server, write: Write): boolean {
+    if (claims(server, this.probe.slot)) return true;
+    if (isBarred(server) && server !== this.probe.newestAcked?.server) return false;
+    if (this.#current.includes(server)) return true;
+    return syncsEveryWrite(server) && write.number <= (this.#lastNumbers.get(server) ?? 0);
   }
 
   /** Call just before a server's process ends. With `appendfsync always`, the disk must have every acknowledged write. */
@@ -74,16 +84,16 @@ export class Durability {
     // A shard that has given the slot away may keep its keys for a while, but nothing can bring them back.
     const servers = this.cluster.shards
       .filter((shard) => shard.includes(victim) || shard.some((server) => claims(server, this.probe.slot)))
-      .flat()
-      .filter((server) => this.#current.includes(server) || claims(server, this.probe.slot));
-    const others = servers.filter((server) => server !== victim);
-    const disks = servers.map(durableFilesOf);
+      .flat();
+    const disks = new Map(servers.map((server) => [server, durableFilesOf(server)]));
+    const hasCopy = (server: Server, key: Buffer): boolean =>
+      (server !== victim && hasKey(server, key)) || hasKeyInAof(disks.get(server)!, key);
     for (const write of this.probe.writes) {
       const { key } = write;
       if (!hadKey(key)) continue;
       if (write.ackedAtMs === undefined)
         this.#endedCopies.set(write, (this.#endedCopies.get(write) ?? 0) + 1);
-      if (!others.some((server) => hasKey(server, key)) && !disks.some((disk) => hasKeyInAof(disk, key)))
+      if (!servers.some((server) => this.#counts(server, write) && hasCopy(server, key)))
         this.#destroyed.add(write);
     }
   }

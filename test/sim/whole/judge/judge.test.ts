@@ -90,16 +90,15 @@ scenario("a damaged disk excuses only the writes that no disk has any more", asy
   expect(judge.durability.required).not.toContain(required.at(-1)!);
 });
 
-scenario(
-  "the disk of a replica without which the master has continued keeps no write required",
-  async (sim) => {
-    const { judge, shard } = await startJudged(sim, DEFAULT_FILES, 1);
-    shard[1].kill();
-    expect(await judge.awaitProgress()).toBe(true);
-    shard[0].replaceDisk();
-    expect(judge.durability.required).toEqual([]);
-  },
-);
+scenario("the disk of an outdated replica keeps its writes required", async (sim) => {
+  const { judge, shard } = await startJudged(sim, DEFAULT_FILES, 1);
+  const { required } = judge.durability;
+  shard[1].kill();
+  expect(await judge.awaitProgress()).toBe(true);
+  shard[0].replaceDisk();
+  expect(judge.durability.required).toEqual(expect.arrayContaining(required));
+  expect(judge.durability.required).not.toContain(judge.probe.newestAcked!);
+});
 
 scenario("a shard that does not serve is reported after the bound", async (sim) => {
   const { judge, problems, shard } = await startJudged(sim, {}, 1);

@@ -40,7 +40,7 @@ export class Judge {
     this.progress = new Progress(cluster, this.probe);
     this.probe.onAck = (write) => {
       this.durability.onAck(write);
-      this.progress.onAck(write.server);
+      this.progress.onAck(write);
     };
     cluster.sim.cleanups.unshift(() => this.stop());
   }
@@ -78,7 +78,10 @@ export class Judge {
       this.durability.onExit(server);
       this.progress.observe();
     });
-    server.diskListeners.add((before) => this.durability.onDiskReplaced(server, before));
+    server.diskListeners.add((before) => {
+      this.durability.onDiskReplaced(server, before);
+      this.progress.onDiskReplaced(server);
+    });
   }
 
   #checkProgress(): void {

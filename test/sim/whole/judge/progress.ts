@@ -5,7 +5,7 @@
 //  1. All its nodes reach each other, whatever has happened to them before.
 //  2. Its master has not restarted, or has recovered since. The master continues alone if necessary.
 //  3. Its master is recovering, and reaches all nodes of the in-sync list. A restart starts a recovery under every
-//     fsync policy.
+//     fsync policy. If the master's AOF may have lost writes, only case 1 applies: any node may have the last copy.
 //  4. A replica is listed, and has not restarted since. The master has lost its quorum, or can yield to that replica.
 //
 // With `cluster-write-acks N`, the node that serves must also reach N replicas. Cases 2 to 4 rely on INFO.
@@ -13,14 +13,16 @@ import type { Cluster, Shard } from "../cluster.ts";
 import type { Server } from "../server.ts";
 import {
   configEpochOf,
+  hasAof,
   hasKey,
   hasSlots,
   isAsynchronous,
   isBarred,
   newestClaimant,
   requiredAcksOf,
+  syncsEveryWrite,
 } from "./observations.ts";
-import type { Probe } from "./probe.ts";
+import type { Probe, Write } from "./probe.ts";
 import { Reachability } from "./reachability.ts";
 
 /** A shard that must serve acknowledges a write within this time after the last change of the faults. */
@@ -46,6 +48,8 @@ export class Progress {
   #voterSets: (readonly Server[])[] = [];
   /** When the first write was acknowledged under the current voters. */
   #servedAtMs: number | undefined;
+  /** The servers whose files a fault has changed, until they have a new acknowledged write. */
+  readonly #damaged = new Set<Server>();
   /** The last node that was seen to own the slot. */
   #owner: Server | undefined;
   /** The faults since `#sinceMs`. Empty if no progress is due. */
@@ -83,7 +87,12 @@ export class Progress {
     return this.cluster.shards.filter((shard) => this.#masters.get(shard)?.hasSlots);
   }
 
-  onAck(server: Server): void {
+  onDiskReplaced(server: Server): void {
+    this.#damaged.add(server);
+  }
+
+  onAck({ server, key, process }: Write): void {
+    for (const each of this.#damaged) if (process.isAlive && hasKey(each, key)) this.#damaged.delete(each);
     const { nowMs } = this.cluster.sim;
     this.observe();
     this.#owner = server;
@@ -149,7 +158,8 @@ export class Progress {
       const { in_sync_status: status, in_sync_nodes: ids = master.id } = master.replicationInfo;
       if (master.isMaster && status !== "recovering") return master;
       const reachesList = ids.split(" ").every((id) => peers.some((peer) => peer.id === id));
-      if (master.isMaster && canRecover && reachesList) return master;
+      const mayHaveLostWrites = this.#damaged.has(master) || (hasAof(master) && !syncsEveryWrite(master));
+      if (master.isMaster && canRecover && reachesList && !mayHaveLostWrites) return master;
     }
 
     const isFailedFor = (voter: Server): boolean => !faults.connects(voter, master);
