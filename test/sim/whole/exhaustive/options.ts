@@ -16,7 +16,7 @@ export const USAGE = `usage: bun run simulate exhaustive [options]
   --events NAME         the events of the sequences: all or core (default: both, or all with --depth)
   --depth N             every sequence of up to N events, with default settings unless --configuration is given
   --prefix EVENTS       only the sequences that begin with these events, such as freeze:n2,long
-  --operation NAME      only the steps of this operation: ${Object.keys(OPERATIONS).join(", ")}
+  --operation NAME      all steps of only this operation: ${Object.keys(OPERATIONS).join(", ")}
   --sample N            only N random runs of each sweep, configuration and operation
   --seed N              default: a fresh seed
   --workers N           default: 2

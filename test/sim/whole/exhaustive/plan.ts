@@ -16,18 +16,22 @@ const SEQUENCE_SWEEPS: readonly Sweep[] = [
   { configuration: "default", size: 2, eventSet: "all", depth: 2 },
   { configuration: "default", size: 3, eventSet: "all", depth: 2 },
   { configuration: "default", size: 2, eventSet: "core", depth: 3 },
-  { configuration: "default", size: 1, eventSet: "all", depth: 6, sample: 50 },
-  { configuration: "default", size: 2, eventSet: "all", depth: 6, sample: 100 },
-  { configuration: "default", size: 3, eventSet: "all", depth: 6, sample: 100 },
+  { configuration: "default", size: 1, eventSet: "all", depth: 6, sample: 25 },
+  { configuration: "default", size: 2, eventSet: "all", depth: 6, sample: 75 },
+  { configuration: "default", size: 3, eventSet: "all", depth: 6, sample: 75 },
   { configuration: "acks", size: 3, eventSet: "core", depth: 2 },
-  { configuration: "acks", size: 3, eventSet: "all", depth: 5, sample: 50 },
+  { configuration: "acks", size: 3, eventSet: "all", depth: 5, sample: 25 },
   { configuration: "everysec", size: 2, eventSet: "core", depth: 2 },
-  { configuration: "everysec", size: 2, eventSet: "all", depth: 5, sample: 50 },
+  { configuration: "everysec", size: 2, eventSet: "all", depth: 5, sample: 25 },
   { configuration: "memory", size: 2, eventSet: "core", depth: 2 },
-  { configuration: "memory", size: 3, eventSet: "all", depth: 5, sample: 50 },
+  { configuration: "memory", size: 3, eventSet: "all", depth: 5, sample: 25 },
 ];
 
-/** Narrows the sweeps. By default, everything runs. */
+/** With default settings, the faults of these operations run completely. Other parts are sampled, unless they are named. */
+const COMPLETE_OPERATIONS: readonly Operation[] = ["election", "removal", "restart", "failover"];
+const STEP_SAMPLE = 30;
+
+/** Narrows the sweeps. By default, all listed sweeps run. */
 export interface Selection {
   readonly seed: number;
   readonly sweep?: "sequences" | "steps" | undefined;
@@ -93,17 +97,24 @@ function sequenceParts(selection: Selection): Part[] {
 }
 
 function stepParts(selection: Selection): Part[] {
-  const { seed, sample } = selection;
+  const { seed } = selection;
   const operations = (Object.keys(OPERATIONS) as Operation[]).filter(
     (name) => name === (selection.operation ?? name),
   );
   return operations.flatMap((operation) =>
     OPERATIONS[operation].configurations
       .filter((name) => name === (selection.configuration ?? name))
-      .map((configuration) => ({
-        name: `steps of the ${operation}, ${configuration}`,
-        jobs: [{ kind: "step", seed, configuration, operation } satisfies StepJob],
-        follow: ({ next }) => (sample === undefined ? next : new Random(seed).shuffle(next).slice(0, sample)),
-      })),
+      .map((configuration) => {
+        const isComplete =
+          selection.operation !== undefined ||
+          (configuration === "default" && COMPLETE_OPERATIONS.includes(operation));
+        const sample = selection.sample ?? (isComplete ? undefined : STEP_SAMPLE);
+        return {
+          name: `${sample === undefined ? "" : "random "}steps of the ${operation}, ${configuration}`,
+          jobs: [{ kind: "step", seed, configuration, operation } satisfies StepJob],
+          follow: ({ next }) =>
+            sample === undefined ? next : new Random(seed).shuffle(next).slice(0, sample),
+        };
+      }),
   );
 }

@@ -5,7 +5,7 @@
 // A run with the same seed is identical up to its fault, so a number means the same step in both.
 import { nameOf, type Simulation } from "../../io/simulation.ts";
 import { PORT } from "../connection.ts";
-import { newestClaimant } from "../judge/observations.ts";
+import { newestClaimant, ownerIdOf } from "../judge/observations.ts";
 import type { Server } from "../server.ts";
 import type { Configuration } from "./configurations.ts";
 import { finish } from "./finish.ts";
@@ -39,7 +39,11 @@ export async function runOperation(
 ): Promise<void> {
   const { configuration, fault } = run;
   const operation = OPERATIONS[run.operation];
-  const judged = await JudgedCluster.start(sim, configuration, operation.layout, problems);
+  // Asynchronous replication has no files here, so a third node keeps the data while two others are down.
+  const layout = operation.layout.map((shard, i) =>
+    configuration === "async" && i < 2 && shard.length === 2 ? [...shard, 3 + i] : shard,
+  );
+  const judged = await JudgedCluster.start(sim, configuration, layout, problems);
   const { cluster, judge, stallMs } = judged;
   const { probe } = judge;
   let isCounting = true;
@@ -49,8 +53,12 @@ export async function runOperation(
     if (!isCounting || server?.isRunning !== true) return;
     // Asynchronous replication may lose what a failing master has acknowledged.
     const isExempt = configuration === "async" && probe.hasSentTo(server.process!);
+    // As in Redis, a winner that stalls before its announcement later overwrites the master that has resumed.
+    const mayStall = configuration !== "async" || ownerIdOf(server, SLOT) !== server.id;
     // A power cut matters most where it discards unsynced data.
-    const faults = STEP_FAULTS.filter((kind) => !isExempt && (kind !== "power" || what === "an fsync"));
+    const faults = STEP_FAULTS.filter(
+      (kind) => !isExempt && (kind !== "stall" || mayStall) && (kind !== "power" || what === "an fsync"),
+    );
     steps.push({ words: `${server.name} before ${what}`, faults });
     if (steps.length - 1 !== fault?.step) return;
     isCounting = false;
