@@ -12,6 +12,11 @@ import type { ClusterState } from "./state.ts";
  * epochs.
  */
 export const MAX_EPOCH_JUMP = 2 ** 32;
+/**
+ * Lost nodes may have held elections that no survivor has seen. `slotmesh recover` therefore skips at least this many
+ * epochs, and a lost node that returns gives up its slots.
+ */
+export const RECOVERY_EPOCH_GAP = 2 ** 22;
 /** CLUSTER RECOVER skips no further, because an empty node rejects a cluster whose epoch exceeds MAX_EPOCH_JUMP. */
 export const MAX_RECOVERY_EPOCH = MAX_EPOCH_JUMP / 2;
 /** The largest epoch that a JavaScript number represents exactly. No node goes beyond it. */

@@ -3,18 +3,12 @@ import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import { sum } from "../../base/numbers.ts";
 import { slotsIn } from "../../base/slot-bitmap.ts";
 import { OperatorError } from "../../client/errors.ts";
-import { MAX_RECOVERY_EPOCH } from "../../cluster/packet-validation.ts";
+import { MAX_RECOVERY_EPOCH, RECOVERY_EPOCH_GAP } from "../../cluster/packet-validation.ts";
 import { isAhead } from "../../log/position.ts";
 import { namesOf } from "../live-cluster.ts";
 import { hasNoRole, isUnreachable, type NodeLine, unfilledSlotsOf } from "../node-view.ts";
 import { firstBy } from "../placement/model.ts";
 import { isStalled, type RecoverySurvey, type Survivor } from "./survey.ts";
-
-/**
- * The lost nodes may have held elections that no survivor has seen. The survivors therefore skip at least this many
- * epochs, and a lost node that returns gives up its slots.
- */
-const EPOCH_GAP = 2 ** 22;
 
 /** A node that is a master after the recovery. */
 export interface PlannedMaster {
@@ -70,7 +64,7 @@ export function planRecovery(survey: RecoverySurvey): RecoveryPlan | undefined {
   });
   const orphans = [...owners.keys()].filter((slot) => owners[slot] === undefined);
   assignOrphans(orphans, masters, importers, [...detached, ...spares], lost);
-  const gapsOf = (epoch: number): number => Math.floor(epoch / EPOCH_GAP);
+  const gapsOf = (epoch: number): number => Math.floor(epoch / RECOVERY_EPOCH_GAP);
   // The last step of a recovery forgets the lost masters, whose epochs are from before the gap.
   const isInterrupted = lost.some(
     ({ masterId, configEpoch }) =>
@@ -86,7 +80,7 @@ export function planRecovery(survey: RecoverySurvey): RecoveryPlan | undefined {
   )
     return undefined;
   const greatestEpoch = Math.max(...survivors.map(({ currentEpoch }) => currentEpoch));
-  const firstEpoch = Math.min(greatestEpoch + EPOCH_GAP, MAX_RECOVERY_EPOCH);
+  const firstEpoch = Math.min(greatestEpoch + RECOVERY_EPOCH_GAP, MAX_RECOVERY_EPOCH);
   const survivorIds = survivors.map(({ myself }) => myself.id);
   return { masters, detached, migrations, survivors, survivorIds, lost, firstEpoch, nameOf };
 }

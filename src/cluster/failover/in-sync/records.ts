@@ -14,6 +14,7 @@ import type { Header, NodeId } from "../../bus/message.ts";
 import { encodeOwnMessage, type OwnMessage } from "../../bus/own-messages.ts";
 import { ping } from "../../gossip/heartbeats.ts";
 import { type ClusterNode, isForeign, isMaster } from "../../node.ts";
+import { RECOVERY_EPOCH_GAP } from "../../packet-validation.ts";
 import type { ClusterState } from "../../state.ts";
 import { recovering, type ShardRecord, type Stamp, type StoredShard } from "../../state/in-sync.ts";
 import type { VoterSets } from "../../state/in-sync.ts";
@@ -157,6 +158,8 @@ export function isUnelectedClaim(
   if (state.saveError !== undefined) return false; // this node may have had to ignore that record
   const master = state.shardMasterOf(state.myself);
   if (master === undefined || master === claimant || configEpoch < master.configEpoch) return false;
+  // The survivors of `slotmesh recover` send no record to the nodes that they have given up.
+  if (configEpoch - master.configEpoch >= RECOVERY_EPOCH_GAP / 2) return false;
   if (claimant.release !== "current" || !isInOwnShard(state, claimant)) return false;
   const record = ownRecord(state);
   if (record?.isBinding !== true || record.master === claimant.id) return false;
