@@ -1,9 +1,9 @@
 // Determines whether a replica has yet to join its shard's in-sync list (records.ts). Readiness checks wait for that.
-import { isBarredFromFailover, isForeign } from "../../node.ts";
+import { type ClusterNode, isBarredFromFailover, isForeign } from "../../node.ts";
 import type { ClusterState } from "../../state.ts";
 import { isVoter } from "../majority.ts";
 import { isElectable, ownShard } from "./records.ts";
-import { hasQuorum } from "./voter-sets.ts";
+import { hasQuorum, isReachable } from "./voter-sets.ts";
 
 /** With fewer masters, the others are no majority when one has failed. */
 const MIN_MASTERS = 3;
@@ -17,7 +17,12 @@ export function isJoiningList(state: Readonly<ClusterState>): boolean {
   if (shard === undefined) return true;
   if (!shard.record.isBinding) return false;
   if (!isElectable(state)) return true;
-  // The first voters of a shard are the masters that its master knew at that time, which may be only itself.
-  if (hasQuorum(shard.voters!.sets, (id) => id !== master.id)) return false;
+  // The voters cannot change while `cluster-write-acks` keeps a lost node listed. A repair must not wait for that.
+  if (shard.record.list.some(({ id }) => id !== myself.id && !isReachable(nodes.get(id)))) return false;
+  // The stored voters lag behind the cluster's masters: at first they may be only this shard's master, and after a
+  // failover they include the master that has failed.
+  const counts = (node: ClusterNode | undefined): boolean =>
+    node !== undefined && node !== master && (node === myself || isVoter(node) || isReachable(node));
+  if (hasQuorum(shard.voters!.sets, (id) => counts(nodes.get(id)))) return false;
   return nodes.all.filter((node) => isVoter(node) && !isForeign(node)).length >= MIN_MASTERS;
 }
