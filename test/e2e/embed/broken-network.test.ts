@@ -23,13 +23,13 @@ async function started(options: ClusterOptions = {}): Promise<EmbeddedCluster> {
 const stateOf = async ({ port }: ClusterMember): Promise<string | undefined> =>
   (await clusterInfo(port))["cluster_state"];
 
-test("a restarted master does not wait a node timeout for its partitioned replica", async () => {
+test("a restarted master does not wait a node timeout for a partitioned replica that it has unlisted", async () => {
   const cluster = await started({
     config: { appendonly: "yes", "cluster-node-timeout": 3_600_000, "shutdown-timeout": 0 },
   });
   const master = cluster.ownerOf("key");
-  await must(master, "SET", "key", "before");
   cluster.partition([cluster.replicaOf("key")!]);
+  await must(master, "SET", "key", "before");
   await master.restart();
   await eventually(async () => (await ask(master, "GET", "key")) === "before", "the master serves");
 });

@@ -60,6 +60,13 @@ async function untilReceived(node: NodeHandle, command: string): Promise<void> {
   await eventually(isReceived, `the node has received ${command}`);
 }
 
+test("a master that is killed right after the start is failed over", async () => {
+  const cluster = await started(startCluster());
+  const [master, replica] = [cluster.ownerOf("key"), cluster.replicaOf("key")!];
+  await master.kill();
+  expect(await untilNewOwner(cluster, "key", master)).toBe(replica);
+});
+
 test("a killed master is failed over, clients continue, and it rejoins as a replica", async () => {
   const cluster = await started(startCluster({ config: { "cluster-fast-fail": true } }));
   const client = clientOf(cluster);

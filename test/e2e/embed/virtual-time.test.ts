@@ -32,7 +32,8 @@ test("advancing the clock expires keys and times out blocked clients", async () 
 });
 
 test("advancing the clock fails over a killed master and no healthy one", async () => {
-  await using cluster = await startCluster(); // the default cluster-node-timeout is 15 seconds
+  // The default cluster-node-timeout is 15 seconds.
+  await using cluster = await startCluster({ config: { "cluster-fast-fail": "no" } });
   const { nodes } = cluster;
   await cluster.clock.advance(24 * HOUR_MS);
   await cluster.until("ok");

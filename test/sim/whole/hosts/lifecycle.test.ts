@@ -192,6 +192,15 @@ scenario("a host does not join with fewer write acknowledgements than the cluste
   expect(await late.call(0, "CLUSTER", "INFO")).toContain("cluster_known_nodes:1\r");
 });
 
+scenario("a host with async-replication does not join a cluster without it", async (sim) => {
+  const directives = { "async-replication": "no" };
+  const group = await SimHosts.start(sim, { hosts: 2, nodes: 1, replicas: 1, directives });
+  directives["async-replication"] = "yes";
+  const late = group.addHost().start();
+  await sim.sleep(3000);
+  expect(late.problem).toStartWith("the cluster has async-replication no, but this host has yes");
+});
+
 scenario("a host joins a cluster with pinned databases only once it has the directive", async (sim) => {
   const enable = ["CONFIG", "SET", "cluster-pinned-databases", "yes"];
   const group = await SimHosts.start(sim, { hosts: 2, nodes: 1, replicas: 1 });

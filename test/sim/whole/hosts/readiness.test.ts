@@ -57,7 +57,9 @@ scenario("a probe does not take its answer from a check that began before it", a
   const earlier = sim.spawn(replicaHost.probe());
   await sim.sleep(100);
   void sim.spawn(silenceConnection(sim, socket!, SILENCE_MS, "<->"));
-  await host.must(host.servers.indexOf(host.masters[0]!), "FLUSHALL");
+  // The reply waits for the silent replica.
+  void sim.spawn(host.call(host.servers.indexOf(host.masters[0]!), "FLUSHALL"));
+  await sim.until("the master has sent the write", () => socket!.hasBytesInTransit, 100, 1);
   const later = replicaHost.probe();
   await sim.sleep(10);
   otherNode.isPaused = false;

@@ -305,8 +305,9 @@ scenario("the replica with the highest offset is promoted, and its sibling follo
   const disaster = await Disaster.prepare(sim, { hosts: 4, nodes: 4, replicas: 3 });
   const { survivor, group } = disaster;
   const [lagging, ...lost] = disaster.lost as [SimHost, SimHost, SimHost];
+  const owners = (await disaster.lines()).filter(({ ip }) => lost.some((host) => host.ip === ip));
+  const keys = [...disaster.expected.keys()].filter((key) => owners.some((line) => hasKey(line, key)));
   const heal = cut(sim, serversOf(lost), lagging.servers);
-  const keys = [...disaster.expected.keys()];
   await Promise.all(keys.map((key) => disaster.must("SET", key, "newest")));
   for (const key of keys) disaster.expected.set(key, "newest");
   await sim.sleep(50);

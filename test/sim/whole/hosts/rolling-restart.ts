@@ -64,8 +64,6 @@ export async function runRollingRestart(sim: Simulation, counts: Counts = {}): P
 class RollingRestart {
   readonly counts = { hostRestarts: 0, silentReplicas: 0, fullDisks: 0 };
   readonly #sim: Simulation;
-  /** Each one resolves when a silent connection is closed. */
-  readonly #repairs: Promise<void>[] = [];
 
   constructor(
     private readonly group: SimHosts,
@@ -89,23 +87,15 @@ class RollingRestart {
       [1, restart],
       [3, () => this.#silenceReplicaOf(host).then(soon).then(restart)],
       [2, () => together(soon().then(() => this.#silenceReplicaOf(anyHost())), restart())], // prettier-ignore
-      [2, () => this.#untilExitsAreSafe().then(() => this.#fillDiskUntilFailover(anyHost())).then(restart)], // prettier-ignore
+      [2, () => this.#fillDiskUntilFailover(anyHost()).then(restart)],
       // With one host down and another one unable to write, a shard may be unavailable.
-      [1, () => this.#untilExitsAreSafe().then(restartWithFullDisk)],
+      [1, restartWithFullDisk],
     ]);
   }
 
   /** A node with `appendfsync always` exits when its disk is full. */
   get #exitsOnFullDisk(): boolean {
     return this.group.options.directives?.["appendfsync"] === "always";
-  }
-
-  /** Replication is asynchronous, so a master that exits loses the writes that a silent link has not delivered. */
-  async #untilExitsAreSafe(): Promise<void> {
-    if (!this.#exitsOnFullDisk) return;
-    await Promise.all(this.#repairs);
-    await Promise.all(this.group.hosts.map((host) => host.probe()));
-    await this.#untilAllReady();
   }
 
   async #restart(host: SimHost): Promise<void> {
@@ -134,7 +124,6 @@ class RollingRestart {
     void sim.spawn(silenceConnection(sim, socket, SILENCE_MS, direction));
     const isReplaced = (): boolean => socket.peer.isClosed || socket.isClosed;
     const repair = sim.spawn(sim.until("a node closes the silent connection", isReplaced, RECONNECT_MS));
-    this.#repairs.push(repair);
     // A search waits for the acknowledgements of earlier writes, and the other replica may be restarting.
     if (this.group.options.directives?.["cluster-write-acks"] === 1) void this.searches.duringOutage(repair);
     if (direction !== "<-") void sim.spawn(this.#verifyNotReady(socket));

@@ -39,22 +39,10 @@ async function replace(lost: readonly SimHost[], meanwhile: () => Promise<void>)
   for (const host of lost) host.start();
 }
 
-for (const [hosts, replicas, acks, cause] of variants(
+for (const [hosts, replicas, acks] of variants(
   [
-    [
-      5,
-      2,
-      1,
-      "with cluster-write-acks 1, an acknowledged write may be only on the master and 1 missing replica",
-    ],
-    [
-      5,
-      3,
-      1,
-      "with cluster-write-acks 1, an acknowledged write may be only on the master and 1 missing replica",
-    ],
-    [3, 2, 1, "an election needs a majority of the masters"],
-    [4, 2, 1, "an election needs a majority of the masters"],
+    [3, 2, 1],
+    [4, 2, 1],
   ] as const,
   0,
 ))
@@ -71,16 +59,24 @@ for (const [hosts, replicas, acks, cause] of variants(
     const cluster = await LiveCluster.connect({ host: survivor.ip, port: FIRST_PORT });
     const { findings } = diagnose(await new ClusterSurveyor().survey(cluster));
     const { message, remedy } = findings.find(({ id }) => id === "failover-blocked")!;
-    expect(message).toEndWith(`cannot be replaced: ${cause}.`);
-    const isLogged = sim.lines.some((line) => line.includes("may be only on replicas that do not reply"));
-    expect(isLogged).toBe(cause.includes("cluster-write-acks"));
-    expect(sim.lines.filter((line) => line.includes("may have taken over"))).toEqual([]);
+    expect(message).toEndWith("cannot be replaced: an election needs a majority of the masters.");
 
     expect(remedy).toContain("slotmesh recover ");
     await recover(cluster, undefined, new RecordingUi());
     await group.untilSafe();
     await writes.untilProgress();
   });
+
+scenario("the last listed replica replaces its master without an operator", async (sim) => {
+  const group = await startHosts(sim, 5, 2, 1);
+  const writes = new Writes(group);
+  await writes.untilProgress();
+  const first = sim.random.pick(group.hosts);
+  await replace([first, sim.random.pick(await replicaHostsOf(group, first))], () =>
+    sim.sleep(4 * NODE_TIMEOUT_MS),
+  );
+  await writes.verify();
+});
 
 scenario(
   "a shard with fewer replicas than acknowledgements gets new ones before it fails over",
