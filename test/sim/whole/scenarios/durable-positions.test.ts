@@ -7,7 +7,7 @@ import { SetWriter } from "./support/set-writer.ts";
 import { bedScenario, DURABLE, type Layout, NODE_TIMEOUT_MS, type Testbed } from "./support/testbed.ts";
 import { withoutChecksums } from "../../../support/persistence/aof-text.ts";
 
-/** The bound of docs/operators/acknowledged-writes.md. */
+/** The bound of docs/contributors/simulator.md. */
 const PROGRESS_MS = 4 * NODE_TIMEOUT_MS + 10_000;
 /** The longest pause that a silent replica may cause. */
 const SILENCE_PAUSE_MS = 1500;

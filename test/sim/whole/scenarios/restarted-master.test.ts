@@ -10,7 +10,7 @@ import {
   type Testbed,
 } from "./support/testbed.ts";
 
-/** The bound of docs/operators/acknowledged-writes.md. */
+/** The bound of docs/contributors/simulator.md. */
 const PROGRESS_MS = 4 * NODE_TIMEOUT_MS + 10_000;
 
 const layoutWith = (replicas: number[], directives: Layout["directives"]): Layout => ({
