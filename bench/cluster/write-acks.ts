@@ -95,7 +95,7 @@ async function measurePauses(scope: Scope, [master, firstReplica]: Nodes, rounds
     await untilElectable([port]);
     return pauseMs;
   });
-  const results = subjects.map((signal = "no signal", i) => [signal, samples[i]!] as const);
+  const results = subjects.map((signal, i) => [signal ?? "no signal", samples[i]!] as const);
   const table = {
     title: "longest pause of writes after a signal to the replica",
     note: `milliseconds; one client writes without a pipeline; ${rounds} rounds`,
