@@ -50,6 +50,8 @@ export interface ClusterNode {
   clientAttributes: ClientAttributes | undefined;
   /** The shard ID that the node announced or inherited. Read it with `ClusterState.shardIdOf`. */
   shardId: string | undefined;
+  /** A cache of `ClusterState.shardIdOf`, which a replica needs for each ACK. */
+  defaultShardId: string | undefined;
   /** See `Attributes`. */
   settingsVersion: string | undefined;
   /** See `Attributes`. Undefined for this node itself. */
@@ -187,6 +189,7 @@ export function createNode(id: NodeId, ordinal: number, flags: number, nowMs: nu
     hostname: "",
     clientAttributes: undefined,
     shardId: undefined,
+    defaultShardId: undefined,
     settingsVersion: undefined,
     indexes: undefined,
     dialect: "redis7.0",

@@ -268,6 +268,7 @@ export class ClusterState extends PersistedState {
   renameNode(node: ClusterNode, id: NodeId): void {
     this.nodes.delete(node.id);
     node.id = intern(id);
+    node.defaultShardId = undefined;
     this.nodes.set(node.id, node);
   }
 
@@ -296,8 +297,8 @@ export class ClusterState extends PersistedState {
    * that the replicas of a master that announces no shard ID agree too.
    */
   shardIdOf(node: ClusterNode): string {
-    const { shardId, id } = this.shardMasterOf(node) ?? node;
-    return shardId ?? defaultShardId(id);
+    const master = this.shardMasterOf(node) ?? node;
+    return master.shardId ?? (master.defaultShardId ??= intern(defaultShardId(master.id)));
   }
 
   /**

@@ -37,7 +37,7 @@ export interface PubSub {
    * Delivers the message of a PUBLISH or SPUBLISH request to the subscribers on this node.
    * @returns the number of deliveries. A client counts once for the channel and once for each matching
    * pattern.
-   * @param mayRevealWrite true in a transaction or a script. The message then waits for `cluster-write-acks`.
+   * @param mayRevealWrite true in a transaction or a script. The message then waits for the in-sync replicas.
    */
   publishRequest(kind: "channel" | "shard", args: Args, mayRevealWrite: boolean): number;
   /** Returns the channels or patterns that have subscribers. */

@@ -37,7 +37,7 @@ export type ImportEvent =
    */
   | { readonly type: "reserved"; readonly epoch: number | undefined }
   /**
-   * The wait for the replicas timed out, but `cluster-write-acks` requires more replicas to have the data, or
+   * The wait for the replicas timed out, but an in-sync replica lacks the data, or
    * the target's files do not have it yet.
    */
   | { readonly type: "lagging" }

@@ -60,7 +60,7 @@ export interface RdbOrigin {
     readonly database: number;
     readonly replId: string;
     readonly offset: number;
-    /** With cluster-write-acks, the text of log/aof-ack-state.ts for that offset. */
+    /** In a shard with replicas, the text of log/aof-ack-state.ts for that offset. */
     readonly ackText?: string | undefined;
   };
   /**

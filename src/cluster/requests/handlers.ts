@@ -210,7 +210,6 @@ function reset(step: StepContext, hard: boolean): Answer {
   if (isReplica(myself)) leaveShard(step);
   endManual(step);
   if (ownRecord(state) !== undefined || state.status.kind === "recovering") state.leaveShardId();
-  state.shards.clear();
   slots.migrating.clear();
   slots.importing.clear();
   slots.leaving.clear();
@@ -230,6 +229,7 @@ function reset(step: StepContext, hard: boolean): Answer {
   if (hard) {
     state.currentEpoch = 0;
     state.lastVoteEpoch = 0;
+    state.shards.clear(); // under the same ID, this node may still be a voter of other shards
     myself.configEpoch = 0;
     myself.shardId = undefined;
     state.renameNode(myself, state.randomId());

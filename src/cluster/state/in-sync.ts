@@ -67,8 +67,8 @@ export interface Term {
   readonly attaching: readonly NodeId[];
   /** True once a quorum has acknowledged a record of this epoch. Nothing commits before that. */
   readonly isConfirmed: boolean;
-  /** The nodes that the record leaves out, but that writes wait for until a quorum has acknowledged it. */
-  readonly removing: readonly NodeId[];
+  /** The processes that the record leaves out, but that writes wait for until a quorum has acknowledged it. */
+  readonly removing: readonly Member[];
   /** Set while the record needs a quorum. */
   readonly pendingSinceMs: number | undefined;
   /** The nodes that have acknowledged the record. The value is true if the node has its voter sets too. */

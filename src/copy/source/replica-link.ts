@@ -1,7 +1,7 @@
 // The connection of a replica to its master: AUTH, REPLCONF, PSYNC, the RDB, and then the command stream.
 //
 // The link must not pass for a replica that stores data. It announces no port and no node ID, so no failover
-// can promote it. It acknowledges only offset 0, so it never satisfies WAIT or `cluster-write-acks`.
+// can promote it. It acknowledges only offset 0, so it never satisfies WAIT.
 import { withHint } from "../../admin/text/connection-hints.ts";
 import { printableLine } from "../../base/printable.ts";
 import { addressText, connectTo } from "../../client/address.ts";

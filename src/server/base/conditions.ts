@@ -34,7 +34,7 @@ export class Conditions {
   readonly isMasterLinkDown = new Observable(false, this.changed);
   /** That link is down, and the data has never been the master's, or is known to differ from it. */
   readonly lacksMasterData = new Observable(false, this.changed);
-  /** Since when fewer in-sync replicas respond than `cluster-write-acks` requires; undefined if enough do. */
+  /** Since when this master is blocked, or has fewer responsive replicas than `cluster-write-acks` requires. */
   readonly lacksAcksSinceMs = new Observable<number | undefined>(undefined, this.changed);
   /** Writes have lacked acknowledgements for too long. They may be lost, so reads are refused too. */
   readonly areKeysUnavailable = new Observable(false, this.changed);

@@ -16,7 +16,7 @@ export const NEEDS_DISK = 512;
 export const NEEDS_EVICTION = 4096;
 /**
  * Needed by every command that uses keys. Also closed for a single client until its first such command, if
- * `cluster-write-acks` is set, and for all clients while the AOF cannot be written.
+ * replies wait for replicas, and for all clients while the AOF cannot be written.
  */
 export const NEEDS_ACKS = 65536;
 

@@ -1,4 +1,5 @@
 // Builds the cluster layer: the cluster state machine, its effects on the node, and per-slot statistics.
+import { NO_EPOCH } from "../../log/position.ts";
 import type { BaseLayer } from "../base/layer.ts";
 import type { ConnectionsLayer } from "../connections/layer.ts";
 import type { WritesLayer } from "../writes/layer.ts";
@@ -140,6 +141,7 @@ export function createCluster(lower: LowerLayers): ClusterLayer {
   soloDatabases.pinningChanged.on(() => replication.onPinningChanged());
   for (const event of [frame.stalled, state.changed, migration.settledWhilePaused])
     event.on(() => cluster?.reportReplication());
+  cluster?.wasReset.on(() => (state.epoch = NO_EPOCH));
   migration.starting.on(() => cluster && slotEffects.logSplitSlots(cluster));
   config.watch("cluster-slot-stats-enabled", (enabled) => {
     if (!slotStats.enable(enabled, cluster?.state)) return;

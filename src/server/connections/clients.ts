@@ -218,7 +218,7 @@ export class Clients implements ClientHost {
     for (const client of this.#all.values()) client.processBufferedInput();
   }
 
-  /** Registers the condition of `cluster-write-acks`. It applies to a client after `requireAcksFor`. */
+  /** Registers the wait for replicas or for a bucket. It applies to a client after `requireAcksFor`. */
   setAckCondition(condition: ReplyCondition | undefined): void {
     const { acks } = this.parts.replyBarrier;
     const isOn = condition !== undefined;
@@ -228,6 +228,8 @@ export class Clients implements ClientHost {
       client.setGate(NEEDS_ACKS, isOn && !client.isMaster);
     }
     acks.register(condition);
+    // A blocked request is served without passing the gate again.
+    for (const client of this.#all.values()) if (client.state.kind === "blocked") this.requireAcksFor(client);
   }
 
   /** Called before a client uses a key, or gets a push about one. */

@@ -3,7 +3,7 @@
 //
 //   subscriptions  all publishing nodes know the client's subscriptions (per client, in cluster mode)
 //                  and a suspended script that has sent the client a push has logged its writes
-//   acks           enough replicas have acknowledged the log (`cluster-write-acks`)
+//   acks           the in-sync replicas, or the bucket, have the log
 //   aof            the AOF is written, and with `appendfsync always` on disk
 //
 // Each condition is a queue of batches. The condition's owner seals a batch with the log offset that covers all writes so

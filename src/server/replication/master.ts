@@ -143,7 +143,7 @@ export class ReplicationMaster {
         if (level !== undefined) link.protocolLevel = Math.max(level, link.protocolLevel ?? 0);
         if (fact.name.startsWith(PINNED_CAPABILITY))
           link.pinnedDatabases = Number(fact.name.slice(PINNED_CAPABILITY.length)) || 0;
-        if (fact.name.startsWith(MEMBER_CAPABILITY))
+        if (fact.name.startsWith(MEMBER_CAPABILITY) && link.phase === "handshake")
           link.member = parseMember(fact.name.slice(MEMBER_CAPABILITY.length));
         if (fact.name.startsWith(MASTER_CAPABILITY))
           link.masterId = fact.name.slice(MASTER_CAPABILITY.length);

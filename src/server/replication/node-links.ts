@@ -15,14 +15,13 @@ export function linksByNode(
   const anonymous = links.filter((link) => link.member === undefined && isNode(link));
   if (anonymous.length === 0) return found;
   const nodes = view.replicasOf(view.myself).filter((node) => isForeign(node) && !found.has(node.id));
-  const hasPort = (node: ClusterNode, { port }: ReplicaLink): boolean =>
-    port === node.port || port === node.otherPort;
-  for (const node of nodes) {
-    const atPort = anonymous.filter((link) => hasPort(node, link));
-    // Behind NAT, or with several interfaces, the link comes from another IP address than the bus knows.
-    const isUnique = atPort.length === 1 && nodes.filter((other) => hasPort(other, atPort[0]!)).length === 1;
-    const link = isUnique ? atPort[0] : atPort.findLast(({ ip }) => ip === node.ip);
-    if (link !== undefined) found.set(node.id, link);
+  const isAt = (node: ClusterNode, { ip, port }: ReplicaLink): boolean =>
+    (port === node.port || port === node.otherPort) &&
+    // Behind NAT, or with several interfaces, a node connects from another IP address than it announces.
+    (ip === node.ip || ip === view.links.get(node.inbound ?? 0)?.remoteIp);
+  for (const link of anonymous) {
+    const [node, other] = nodes.filter((each) => isAt(each, link));
+    if (node !== undefined && other === undefined) found.set(node.id, link);
   }
   return found;
 }

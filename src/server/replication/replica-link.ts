@@ -4,7 +4,7 @@
 //       '----------------- (partial resync) ----------------^
 import type { User } from "../../acl/users.ts";
 import { PROTOCOL_LEVEL } from "../../base/protocol-level.ts";
-import type { Member, Stamp } from "../../cluster/state/in-sync.ts";
+import { type Member, NO_SESSION, type Stamp } from "../../cluster/state/in-sync.ts";
 import { soon } from "../../io/clock.ts";
 import type { Backlog } from "../../replication/backlog.ts";
 import type { LogReader } from "../../log/shared-bytes.ts";
@@ -121,6 +121,10 @@ export class ReplicaLink {
   /** True for Redis, Valkey and the previous release, which acknowledge writes only on request. */
   get isForeign(): boolean {
     return (this.protocolLevel ?? 0) < PROTOCOL_LEVEL;
+  }
+
+  get session(): string {
+    return this.member?.session ?? NO_SESSION;
   }
 
   /** The offset up to which the replica counts as having the writes. */

@@ -2,10 +2,10 @@
 // reveal. The condition applies to a client from its first key access on, so monitoring clients never wait.
 // cluster/failover/in-sync/ decides on the list, from the progress that this class reports.
 import type { NodeId } from "../../cluster/bus/message.ts";
-import { awaitedNodes, mayList } from "../../cluster/failover/in-sync/list-changes.ts";
+import { awaitedMembers, mayList } from "../../cluster/failover/in-sync/list-changes.ts";
 import { lists, ownRecord } from "../../cluster/failover/in-sync/records.ts";
 import type { ClusterState } from "../../cluster/state.ts";
-import { NO_SESSION, type ReplicaProgress } from "../../cluster/state/in-sync.ts";
+import type { Member, ReplicaProgress } from "../../cluster/state/in-sync.ts";
 import { ACKS_WITH_ASYNC, ACKS_WITHOUT_CLUSTER, type Config } from "../../config/config.ts";
 import { ConfigError } from "../../config/kinds.ts";
 import { soon, steadyMs } from "../../io/clock.ts";
@@ -57,8 +57,8 @@ export class WriteAcks implements ReplyCondition {
   readonly #committed = new CommittedOffset();
   readonly #replies: ReplyQueue;
   #links: ReadonlyMap<NodeId, ReplicaLink> = new Map();
-  /** The nodes that a write waits for. Undefined while nothing may commit. */
-  #awaited: readonly NodeId[] | undefined = [];
+  /** The processes that a write waits for. Undefined while nothing may commit. */
+  #awaited: readonly Member[] | undefined = [];
   /** The end of the control record with which this master has begun its epoch. */
   #epochEnd = 0;
   /** The progress that the cluster state machine has last been notified of. */
@@ -68,7 +68,7 @@ export class WriteAcks implements ReplyCondition {
   #requestedFor = 0;
   #isScheduled = false;
   #isStopped = false;
-  /** The end of the backlog when `loggedWrites` first had this count. */
+  /** The end of the backlog when `#recordCount` first had this count. */
   #lastWrite = { count: 0, logEnd: 0 };
 
   constructor(
@@ -120,8 +120,7 @@ export class WriteAcks implements ReplyCondition {
     const link = this.#links.get(id);
     if (link === undefined) return undefined;
     const { phase } = link.pace;
-    const session = link.member?.session ?? NO_SESSION;
-    return { session, phase: phase === "inSync" || phase === "lagging" ? phase : "catchingUp" };
+    return { session: link.session, phase: phase === "inSync" || phase === "lagging" ? phase : "catchingUp" };
   }
 
   isMet(): boolean {
@@ -141,11 +140,16 @@ export class WriteAcks implements ReplyCondition {
   #exemptExpiries(): void {
     const { backlog, changes } = this.parts;
     changes.flush();
-    if (changes.loggedWrites !== this.#lastWrite.count) {
+    const count = this.#recordCount;
+    if (count !== this.#lastWrite.count) {
       if (changes.isInsideUnit) return; // the unit may not be fully logged yet
-      this.#lastWrite = { count: changes.loggedWrites, logEnd: backlog.end };
+      this.#lastWrite = { count, logEnd: backlog.end };
     }
     this.#committed.skip(Math.max(this.#lastWrite.logEnd, this.#epochEnd), backlog.end);
+  }
+
+  get #recordCount(): number {
+    return this.parts.changes.loggedWrites + this.parts.changes.loggedControlRecords;
   }
 
   /** Seals the queued replies after the current batch, when all of its writes are logged. */
@@ -196,11 +200,11 @@ export class WriteAcks implements ReplyCondition {
     const { backlog, conditions, state } = this.parts;
     if (this.#awaited === undefined) return;
     let offset = backlog.end;
-    for (const id of this.#awaited) {
+    for (const { id, session } of this.#awaited) {
       const link = this.#links.get(id);
       // The previous master has sent the data with which this epoch began.
       const known = id === state.cluster!.state.term?.predecessor ? this.#epochEnd : 0;
-      offset = Math.min(offset, Math.max(known, link?.countedOffset ?? 0));
+      offset = Math.min(offset, Math.max(known, link?.session === session ? link.countedOffset : 0));
     }
     // A replica without the epoch's control record would lose a comparison with a node of an earlier epoch.
     if (offset >= this.#epochEnd) this.#committed.advance(offset);
@@ -214,13 +218,16 @@ export class WriteAcks implements ReplyCondition {
     if (cluster === undefined || this.#isStopped || this.parts.role.isReplica) return;
     const view = cluster.state;
     if (!this.#replies.hasCondition && view.term === undefined) return this.#updateAvailability();
-    if (!this.isWaiting) this.#committed.advance(this.parts.backlog.end); // earlier replies did not wait
+    // Earlier replies did not wait. The data that a restarted master has loaded is not known to be committed.
+    if (!this.isWaiting && view.term?.isConfirmed !== false) this.#committed.advance(this.parts.backlog.end);
     if (view.options.isAsync !== true) this.parts.clients.setAckCondition(this);
     const hasEpoch = this.#beginEpoch(view);
     this.#updateLinks(view);
-    const listed = hasEpoch ? awaitedNodes(view) : undefined;
-    const joined = [...this.#links].filter(([, link]) => link.pace.isAwaited).map(([id]) => id);
-    this.#awaited = listed && [...new Set([...listed, ...joined])];
+    const listed = hasEpoch ? awaitedMembers(view) : undefined;
+    const joined = [...this.#links].flatMap(([id, { pace, session }]) =>
+      pace.isAwaited ? [{ id, session }] : [],
+    );
+    this.#awaited = listed && [...listed, ...joined];
     this.#requestForeignAcks();
     this.#commit();
     this.#updateAvailability();
@@ -334,8 +341,8 @@ export class WriteAcks implements ReplyCondition {
 
   /** Also called when a master has loaded its files. Nothing that it has is known to be committed. */
   onPromoted(): void {
-    const { backlog, changes, state } = this.parts;
-    this.#lastWrite = { count: changes.loggedWrites, logEnd: backlog.end };
+    const { backlog, state } = this.parts;
+    this.#lastWrite = { count: this.#recordCount, logEnd: backlog.end };
     this.#committed.reset();
     this.#epochEnd = 0;
     if (state.cluster?.state.term !== undefined) this.#awaited = undefined;

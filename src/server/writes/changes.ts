@@ -44,6 +44,7 @@ export class Changes {
   evictedKeys = 0;
   /** Increases with each logged write. Messages, control records, expiry and eviction do not count. */
   loggedWrites = 0;
+  loggedControlRecords = 0;
   /** Upward link. Receives the key events. */
   listener!: (event: EngineEvent) => void;
   /** Belongs to the next request. Cleared when it has been logged. */
@@ -170,6 +171,7 @@ export class Changes {
   /** Logs a control record (migration/control-records.ts) that concerns `slot`. */
   logControlRecord(text: string, slot: number): void {
     this.flush();
+    this.loggedControlRecords++;
     if (this.isLogged) this.#unit.append(0, slot, encodeRequest(["ECHO", text]), false);
   }
 

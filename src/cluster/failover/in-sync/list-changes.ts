@@ -34,14 +34,17 @@ const RESEND_MS = 200;
 
 type State = Readonly<ClusterState>;
 
-/** Returns the other nodes that a write waits for, or undefined while this master may commit nothing. */
-export function awaitedNodes(state: State): readonly NodeId[] | undefined {
+/** Returns the other processes that a write waits for, or undefined while this master may commit nothing. */
+export function awaitedMembers(state: State): readonly Member[] | undefined {
   const { myself, status, term } = state;
   const record = ownRecord(state);
   if (record === undefined) return status.kind === "recovering" ? undefined : [];
   if (term?.isConfirmed !== true) return undefined;
-  return [...record.list.map(({ id }) => id).filter((id) => id !== myself.id), ...term.removing];
+  return [...record.list.filter(({ id }) => id !== myself.id), ...term.removing];
 }
+
+export const awaitedNodes = (state: State): readonly NodeId[] | undefined =>
+  awaitedMembers(state)?.map(({ id }) => id);
 
 /** Returns true if writes should wait for this replica. One that may not be elected is not waited for. */
 export function mayList(state: State, node: ClusterNode | undefined): boolean {
@@ -66,7 +69,7 @@ export function beginTerm(step: StepContext, epoch: number, predecessor?: NodeId
     ...(isBinding ? record.list : []).filter(({ id }) => id !== state.myself.id),
   ];
   // The record may lack a node that the previous master had just added, and that has the last copy of some writes.
-  const floor = raisedFloor(record, step.keyspace.dataPosition?.());
+  const floor = raisedFloor(record, record && step.keyspace.dataPosition?.());
   writeFirstRecord(step, { epoch, list, floor }, isBinding ? voters!.sets : []);
   state.term = { ...newTerm(step, isBinding), predecessor };
   driveList(step);
@@ -253,7 +256,8 @@ function writeNextRecord(step: StepContext): boolean {
   if (list === undefined && newSets === undefined) return false;
 
   const next = { ...record, version: record.version + 1, list: list ?? record.list };
-  const removed = record.list.map(({ id }) => id).filter((id) => !lists(next, id));
+  // A new session removes the old one. Any user of PSYNC can claim a session, so the old process may still be running.
+  const removed = record.list.filter(({ id, session }) => !listsProcess(next, id, session));
   const isNowBinding = (newSets ?? sets).length > 0;
   const floor = raisedFloor(record, removed.length > 0 ? step.keyspace.committedPosition?.() : undefined);
   store(step, { ...next, isBinding: isNowBinding, floor }, newSets ?? sets);

@@ -1,5 +1,5 @@
 // The bucket as a condition of the reply barrier. A write is acknowledged while the lease is valid, or with
-// `bucket-hold-replies` only once the bucket has it. It uses the queue of `cluster-write-acks`, which a single server lacks.
+// `bucket-hold-replies` only once the bucket has it. It uses the queue of the in-sync list, which a single server lacks.
 import { soon } from "../../../io/clock.ts";
 import type { AofStream } from "../../../log/aof-stream.ts";
 import type { Conditions } from "../../base/conditions.ts";

@@ -319,3 +319,69 @@ bedScenario(
     expect(await infoOf(bed, "r0a")).toMatchObject({ in_sync_rules: "async" });
   },
 );
+
+bedScenario(
+  "a client that has blocked before the first replica waits for it too",
+  layout(0, {}, 1),
+  async (bed) => {
+    const key = keyIn(0, "queue");
+    let isServed = false;
+    const popped = bed
+      .server("m0")
+      .connect()
+      .call("BLPOP", key, 0)
+      .finally(() => (isServed = true));
+    await bed.sim.sleep(100);
+    await bed.must("s0", "CLUSTER REPLICATE $m0");
+    await bed.until(() => bed.server("s0").isAnnounced, 3000);
+    bed.pause("s0");
+    void bed.call("m0", `RPUSH ${key} job`);
+    await bed.sim.sleep(500);
+    expect(isServed).toBe(false);
+    bed.resume("s0");
+    expect(await popped).toEqual([key, "job"]);
+  },
+);
+
+bedScenario(
+  "a client that poses as the listed replica makes no write count on its behalf",
+  layout(1),
+  async (bed) => {
+    const writer = await SetWriter.start(bed);
+    bed.partition("m0");
+    const impostor = bed.server("m0").connect();
+    await impostor.must(
+      "REPLCONF",
+      "capa",
+      "slotmesh-level:2",
+      "capa",
+      `slotmesh:${bed.server("r0a").id}/0123abcd`,
+    );
+    const { state, offset } = bed.server("m0").node!.replication;
+    void impostor.call("PSYNC", state.history.replId, offset + 1);
+    const count = writer.acked.length;
+    for (let i = 0; i < 20; i++) {
+      await bed.sim.sleep(20);
+      void impostor.call("REPLCONF", "ACK", bed.server("m0").node!.replication.offset);
+    }
+    expect(bed.server("m0").node!.replication.master.replicas.map(({ session }) => session)).toEqual([
+      "0123abcd",
+    ]);
+    expect(writer.acked.length - count).toBeLessThanOrEqual(1); // a reply may have been on its way
+  },
+);
+
+bedScenario(
+  "nodes that were reset form a new shard, whatever their former epochs",
+  layout(1),
+  async (bed) => {
+    await bed.must("r0a", "CLUSTER FAILOVER");
+    await bed.until(() => bed.isMaster("r0a"), 2000);
+    await bed.cluster.untilHealthy();
+    for (const name of bed.names) await bed.must(name, "CLUSTER RESET HARD");
+    await bed.must("r0a", "CLUSTER ADDSLOTSRANGE 0 16383");
+    await bed.must("m0", `CLUSTER MEET ${bed.server("r0a").host} 6379`);
+    await bed.cluster.retry(bed.server("m0"), "CLUSTER", "REPLICATE", bed.state("r0a").myself.id);
+    await bed.until(() => bed.server("m0").isAnnounced, 3000);
+  },
+);

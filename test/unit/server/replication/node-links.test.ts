@@ -26,11 +26,19 @@ test("a slotmesh replica is found by its ID alone, and its latest link counts", 
   expect(match(ONE, [NAMED, AT_D])).toEqual({ [D]: 0 });
 });
 
-test("a foreign replica is found by its port, if no other node or link has that port", () => {
-  expect(match(ONE, [ELSEWHERE])).toEqual({ [D]: 0 });
+test("a foreign replica is found by its address, and another server with its port is not", () => {
+  expect(match(ONE, [ELSEWHERE])).toEqual({});
   expect(match(ONE, [AT_D, AT_D, ELSEWHERE])).toEqual({ [D]: 1 });
   expect(match(SAME_PORT, [ELSEWHERE])).toEqual({});
   expect(match(SAME_PORT, [{ ...AT_D, ip: "10.0.0.5" }, AT_D])).toEqual({ [E]: 0, [D]: 1 });
+});
+
+test("a foreign replica behind NAT is found by the address from which it connects to the bus", () => {
+  const { state } = new OneNode(ONE);
+  const node = Object.assign(state.nodes.get(D)!, { release: "foreign", inbound: -1 });
+  const times = { createdAtMs: 0, lastReceivedAtMs: 0 };
+  state.links.set(-1, { id: -1, inbound: true, node, remoteIp: ELSEWHERE.ip, localIp: "", ...times });
+  expect([...linksByNode(state, [{ rdbOnly: false, ...ELSEWHERE } as ReplicaLink]).keys()]).toEqual([D]);
 });
 
 test("a tool, an unknown port and the replica of another master are no nodes of the shard", () => {
