@@ -138,8 +138,9 @@ function sendShard(step: StepContext, node: ClusterNode, shardId: string): void 
 }
 
 /**
- * Handles a replaced master that its successor's claim has not made a replica. A listed successor lacks a slot only in the middle of a migration, whose
- * outcome that successor decides. After any other failover, the master forms a new shard with the slots that it has left.
+ * Handles a replaced master that its successor's claim has not made a replica. A listed successor lacks a slot only in
+ * the middle of a migration, whose outcome that successor decides. After any other failover, the master forms a new
+ * shard with the slots that it has left, unless it has restarted without their data.
  */
 function leaveTakenShard(step: StepContext, status: Recovering): void {
   const { state } = step;
@@ -148,7 +149,8 @@ function leaveTakenShard(step: StepContext, status: Recovering): void {
   if (state.shardIdOf(successor) !== state.shardIdOf(state.myself)) return;
   const { slotCount } = state.myself;
   if (successor.slotCount === 0 && slotCount > 0) return;
-  if (status.isSuccessorListed || slotCount === 0) return becomeReplicaOf(step, successor, true);
+  const hasNoData = step.keyspace.dataPosition?.()?.offset === 0 && step.keyspace.isEmpty();
+  if (status.isSuccessorListed || slotCount === 0 || hasNoData) return becomeReplicaOf(step, successor, true);
   state.leaveShardId();
   step.saveNow();
   step.markTopologyChanged();
