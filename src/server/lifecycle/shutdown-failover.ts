@@ -54,7 +54,7 @@ export interface FailoverParts {
   readonly tls: NodeTls;
   readonly log: Log;
   readonly replication: NodeReplication;
-  readonly cluster: Pick<Cluster, "state" | "ask"> | undefined;
+  readonly cluster: Pick<Cluster, "state" | "ask" | "bus"> | undefined;
 }
 
 interface Attempt {
