@@ -1,61 +1,46 @@
-// Tests a failover of the source or the target during a key-by-key slot migration. The promoted replica does
-// not know the slot's MIGRATING or IMPORTING state, so the migration is always left incomplete. `redis-cli
-// --cluster fix` ("fix" below) must repair the slot as it does with Redis, and no key may be lost.
+// Tests a failover of the source or the target during a key-by-key slot migration. The promoted replica keeps the slot
+// open. `redis-cli --cluster fix` ("fix" below) must complete the migration, and no key may be lost.
 import { beforeAll, describe, expect, test } from "bun:test";
 import { fileScope } from "../../support/cleanup.ts";
-import { nodesOf, untilOk, untilReplicating } from "../../support/cluster.ts";
+import { info, nodesOf, untilOk, untilReplicating } from "../../support/cluster.ts";
 import { DEFAULT_WAIT_MS, eventually } from "../../support/eventually.ts";
 import {
   clear,
   isSettled,
   mastersOf,
   checkAndFix,
-  summarize,
   slotViewsOf,
   type Outcome,
-  type CliSummary,
   type SlotViews,
 } from "../../support/cluster-fix/outcome.ts";
 import { ATTEMPTS, retryOnGossipRace } from "../../support/cluster-fix/gossip-race.ts";
 import { SlotFixture } from "../../support/cluster-fix/slot-fixture.ts";
-import {
-  FixtureCluster,
-  type Kind,
-  type Role,
-  type FixtureNode,
-} from "../../support/cluster-fix/fixture-cluster.ts";
+import { FixtureCluster, type Role, type FixtureNode } from "../../support/cluster-fix/fixture-cluster.ts";
 import { slotsOfTags, type Tag } from "../../support/cluster-fix/tags.ts";
 import { Writer } from "../../support/cluster-fix/writer.ts";
-import { subjectIsRedis } from "../../support/servers.ts";
-import { untilCaughtUp } from "../../support/replication/replication.ts";
 import { spawn } from "../../support/process.ts";
 import { variants } from "../../support/repetitions.ts";
 import { DETECTION_MS } from "../../support/timeouts.ts";
 
 /** The node that redis-cli connects to. Its shard never fails over. */
 const ENTRY = "C";
-const AGREED = "[OK] All nodes agree about slots configuration.";
 const UNREACHABLE = "--cluster-fix-with-unreachable-masters";
 
 /** The masters are A, B and C, and their replicas are a, b and c. Slots migrate from shard A to shard B. */
 const SLOTS = { A: "0-5460", B: "5461-10922", C: "10923-16383" };
-const roles = (kind: Kind): Role[] =>
-  Object.entries(SLOTS).flatMap(([name, slots]) => [
-    { name, kind, slots },
-    { name: name.toLowerCase(), kind, replicaOf: name },
-  ]);
+const ROLES = Object.entries(SLOTS).flatMap(([name, slots]): Role[] => [
+  { name, kind: "ours", slots },
+  { name: name.toLowerCase(), kind: "ours", replicaOf: name },
+]);
 
 const scope = fileScope();
-/** A cluster of redis-server, and a cluster of slotmesh. */
-let clusters: FixtureCluster[];
+let cluster: FixtureCluster;
 let tags: Tag[];
 
 beforeAll(async () => {
-  const kinds = ["redis", "ours"] as const;
-  clusters = await Promise.all(kinds.map((kind) => FixtureCluster.start(scope, roles(kind), DETECTION_MS)));
-  for (const { nodes } of clusters)
-    for (const node of nodes) if (node.role.replicaOf !== undefined) await allowFailover(node, false);
-  tags = await slotsOfTags(clusters[0]!.node("A").client, 20_000);
+  cluster = await FixtureCluster.start(scope, ROLES, DETECTION_MS);
+  for (const node of cluster.nodes) if (node.role.replicaOf !== undefined) await allowFailover(node, false);
+  tags = await slotsOfTags(cluster.node("A").client, 20_000);
 });
 
 /**
@@ -67,17 +52,14 @@ async function allowFailover({ client }: FixtureNode, isAllowed: boolean): Promi
 }
 
 /** Returns the current master and replica of a shard. */
-async function pairOf(
-  cluster: FixtureCluster,
-  name: "A" | "B",
-): Promise<{ master: FixtureNode; replica: FixtureNode }> {
+async function pairOf(name: "A" | "B"): Promise<{ master: FixtureNode; replica: FixtureNode }> {
   const masters = await mastersOf(cluster);
   const [first, second] = [cluster.node(name), cluster.node(name.toLowerCase())];
   return masters.includes(first) ? { master: first, replica: second } : { master: second, replica: first };
 }
 
 /** Returns true if every running node sees `promoted` as a master that owns slots. */
-async function isPromoted(cluster: FixtureCluster, promoted: FixtureNode): Promise<boolean> {
+async function isPromoted(promoted: FixtureNode): Promise<boolean> {
   const views = await Promise.all(
     cluster.running.map(async ({ port }) => {
       const line = (await nodesOf(port)).find(({ id }) => id === promoted.id);
@@ -90,17 +72,14 @@ async function isPromoted(cluster: FixtureCluster, promoted: FixtureNode): Promi
 type FailoverTrigger = "a manual failover" | "a killed master";
 
 /** Fails over a shard to its replica, and returns the former master. */
-async function failOver(
-  cluster: FixtureCluster,
-  name: "A" | "B",
-  trigger: FailoverTrigger,
-): Promise<FixtureNode> {
-  const { master, replica } = await pairOf(cluster, name);
+async function failOver(name: "A" | "B", trigger: FailoverTrigger): Promise<FixtureNode> {
+  const { master, replica } = await pairOf(name);
   await untilReplicating([replica.port]);
   await allowFailover(replica, true);
+  await eventually(async () => (await info(replica.port, "replication"))["in_sync_status"] === "listed");
   if (trigger === "a manual failover") await replica.client.ok("CLUSTER", "FAILOVER");
   else await master.kill();
-  await eventually(() => isPromoted(cluster, replica), `${replica.name} is promoted`);
+  await eventually(() => isPromoted(replica), `${replica.name} is promoted`);
   if (master.isRunning) {
     await untilReplicating([master.port]);
     await allowFailover(master, false);
@@ -109,7 +88,7 @@ async function failOver(
 }
 
 /** Restarts the node if it was killed, and waits until it replicates from the promoted replica. */
-async function rejoin(cluster: FixtureCluster, node: FixtureNode): Promise<void> {
+async function rejoin(node: FixtureNode): Promise<void> {
   if (node.isRunning) return;
   await node.start();
   await untilReplicating([node.port]);
@@ -118,11 +97,6 @@ async function rejoin(cluster: FixtureCluster, node: FixtureNode): Promise<void>
 }
 
 interface ScenarioResult {
-  /**
-   * Result of `redis-cli --cluster fix` without options while the former master is down. Undefined if no node
-   * is down.
-   */
-  readonly refused: CliSummary | undefined;
   readonly repaired: Outcome;
   /** Where the keys are after the killed node has rejoined. */
   readonly keys: Readonly<Record<string, string>>;
@@ -130,51 +104,27 @@ interface ScenarioResult {
 }
 
 async function runScenario(
-  cluster: FixtureCluster,
   failingShard: "A" | "B",
   trigger: FailoverTrigger,
   { tag, slot }: Tag,
 ): Promise<{ result: ScenarioResult; hadGossipRace: boolean }> {
-  const [source, target] = [(await pairOf(cluster, "A")).master, (await pairOf(cluster, "B")).master];
+  const [source, target] = [(await pairOf("A")).master, (await pairOf("B")).master];
   const fixture = new SlotFixture(cluster, slot, tag);
   await fixture.fill(source.name);
   await fixture.open(source.name, target.name);
   await fixture.moveKeys(source.name, target.name, SlotFixture.SAMPLES.slice(0, 5));
   for (const node of [source, target]) expect(await node.client.ask("WAIT", 1, DEFAULT_WAIT_MS)).toBe(1);
-  const former = await failOver(cluster, failingShard, trigger);
-  if (cluster !== clusters[0] && !subjectIsRedis()) await untilOk(cluster.running.map(({ port }) => port)); // slotmesh must recover even before fix runs
-  const refused = former.isRunning ? undefined : summarize(await cluster.cli("fix", ENTRY));
+  const former = await failOver(failingShard, trigger);
+  await untilOk(cluster.running.map(({ port }) => port)); // the cluster must recover even before fix runs
   const options = former.isRunning ? [] : [UNREACHABLE];
   const { outcome: repaired, hadGossipRace } = await checkAndFix(fixture, ENTRY, {
     options,
     outcome: "fixed",
   });
-  await rejoin(cluster, former);
+  await rejoin(former);
   const [slotAfter, keys] = [await slotViewsOf(fixture), await fixture.locateKeys()];
-  await clear(fixture, (await pairOf(cluster, "A")).master.name);
-  return { result: { refused, repaired, keys, slot: slotAfter }, hadGossipRace };
-}
-
-/**
- * Converts Redis's result to the result expected from slotmesh after a failover of the source.
- *
- * A redis-server that is importing a slot ignores the promoted replica's claim to that slot. It lists the old
- * master as the owner until fix has run. slotmesh accepts the new owner, so its nodes agree and the cluster
- * is up even before fix runs.
- */
-function withAgreement(result: ScenarioResult): ScenarioResult {
-  const agree = ({ code, lines }: CliSummary): CliSummary => ({
-    code,
-    lines: lines
-      .map((line) => line.replace("[ERR] Nodes don't agree about configuration!", AGREED))
-      .toSorted(),
-  });
-  const { before, fix } = result.repaired;
-  return {
-    ...result,
-    refused: result.refused && agree(result.refused),
-    repaired: { ...result.repaired, before: agree(before), fix: agree(fix) },
-  };
+  await clear(fixture, (await pairOf("A")).master.name);
+  return { result: { repaired, keys, slot: slotAfter }, hadGossipRace };
 }
 
 const CASES = [
@@ -184,7 +134,7 @@ const CASES = [
   ["source", "A", "a killed master"],
 ] as const;
 
-describe("fix repairs a half-migrated slot as in Redis", () => {
+describe("fix repairs a half-migrated slot", () => {
   test.each(variants(CASES, 3))(
     "after the %s (%s) is replaced through %s",
     async (_, failingShard, trigger) => {
@@ -192,14 +142,15 @@ describe("fix repairs a half-migrated slot as in Redis", () => {
       // slots first.
       const highTags = tags.filter(({ slot }) => slot > 5000 && slot <= 5460);
       const caseIndex = CASES.findIndex((each) => each[1] === failingShard && each[2] === trigger);
-      const runs = await retryOnGossipRace(highTags.slice(caseIndex * ATTEMPTS), (tag) =>
-        Promise.all(clusters.map((cluster) => runScenario(cluster, failingShard, trigger, tag))),
-      );
-      const [redis, slotmesh] = runs.map(({ result }) => result);
-      expect(slotmesh!.repaired.after.code).toBe(0);
-      expect(isSettled(slotmesh!.slot)).toBe(true);
-      expect(Object.keys(slotmesh!.keys).toSorted()).toEqual(SlotFixture.SAMPLES.toSorted());
-      expect(slotmesh).toEqual(failingShard === "A" && !subjectIsRedis() ? withAgreement(redis!) : redis!);
+      const runs = await retryOnGossipRace(highTags.slice(caseIndex * ATTEMPTS), async (tag) => [
+        await runScenario(failingShard, trigger, tag),
+      ]);
+      const { repaired, slot, keys } = runs[0]!.result;
+      expect(repaired.after.code).toBe(0);
+      expect(isSettled(slot)).toBe(true);
+      const target = (await pairOf("B")).master.name;
+      const onTarget = expect.stringMatching(`^${target}:\\w+$`);
+      expect(keys).toEqual(Object.fromEntries(SlotFixture.SAMPLES.map((name) => [name, onTarget])));
     },
   );
 });
@@ -234,8 +185,7 @@ describe("a failover during a reshard under load loses no key", () => {
   test.each(variants(CASES, 0))(
     "when the %s (%s) is replaced through %s",
     async (_, failingShard, trigger) => {
-      const cluster = clusters[1]!;
-      const [source, target] = [(await pairOf(cluster, "A")).master, (await pairOf(cluster, "B")).master];
+      const [source, target] = [(await pairOf("A")).master, (await pairOf("B")).master];
       const moving = await firstSlots(source);
       const wanted = new Map<string, string>();
       for (const tag of moving.tags)
@@ -259,16 +209,7 @@ describe("a failover during a reshard under load loses no key", () => {
         return (await keysAt(target, moving.slots)) > quarter;
       };
       await eventually(hasMoved, "a quarter of the keys have moved");
-      // As in Redis, killing the target loses the keys that the target has not replicated yet. Pause redis-cli
-      // until the target's replica has caught up.
-      const pausesReshard = trigger !== "a manual failover" && failingShard === "B";
-      if (pausesReshard) {
-        reshard.kill("SIGSTOP");
-        await untilCaughtUp(target.client, (await pairOf(cluster, "B")).replica.client);
-      }
-      const failover = failOver(cluster, failingShard, trigger);
-      if (pausesReshard) reshard.kill("SIGCONT");
-      const former = await failover;
+      const former = await failOver(failingShard, trigger);
       const { output } = await reshard.exited;
       await writer.stop();
       expect(writer.unexpectedReplies).toEqual([]);
@@ -282,12 +223,12 @@ describe("a failover during a reshard under load loses no key", () => {
         if (code !== 0) throw new Error(text);
         return text;
       }, "fix succeeds");
-      await rejoin(cluster, former);
+      await rejoin(former);
       const diagnostics = `${cluster.named(output).slice(-1500)}\n${fixed}`;
       await eventually(passesCheck, `check succeeds\n${diagnostics}`);
       for (const [key, value] of writer.replicated) wanted.set(key, value);
       expect(writer.replicated.size).toBeGreaterThan(0);
-      const { lost, duplicated, changed } = await compare(cluster, moving.slots, wanted);
+      const { lost, duplicated, changed } = await compare(moving.slots, wanted);
       expect({ lost, duplicated, changed }, diagnostics).toEqual({ lost: [], duplicated: [], changed: [] });
     },
   );
@@ -295,7 +236,6 @@ describe("a failover during a reshard under load loses no key", () => {
 
 /** Returns the keys that are missing, that exist on more than one master, or that have a wrong value. */
 async function compare(
-  cluster: FixtureCluster,
   slots: readonly number[],
   wanted: ReadonlyMap<string, string>,
 ): Promise<{ lost: string[]; duplicated: string[]; changed: string[] }> {
