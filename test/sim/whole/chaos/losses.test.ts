@@ -55,9 +55,9 @@ scenario("an outdated replica keeps no history verified", async (sim) => {
 });
 
 scenario("a write that only the master had is not excused by the master's end", async (sim) => {
-  const { shard, write, excused } = await start(sim);
+  const { shard, excused } = await start(sim);
   cut(sim, [shard[0]], shard.slice(1));
-  void shard[0].call("INCR", "unacknowledged");
+  void shard[0].call("INCR", "{a}:counter");
   await sim.sleep(20);
   shard[0].kill();
   expect(excused()).toEqual([]);

@@ -173,7 +173,7 @@ const ALL_EVENTS = [
   ...LINKS.map((link) => `sever:${link}`),
   ...Object.keys(CLUSTER_ACTIONS),
 ] as Event[];
-const CORE_ACTIONS: readonly ActionName[] = [
+const CORE_ACTIONS = new Set<ActionName>([
   "crash",
   "restart",
   "freeze",
@@ -182,12 +182,12 @@ const CORE_ACTIONS: readonly ActionName[] = [
   "heal",
   "failover",
   "long",
-];
+]);
 
 /** The sets of events from which a sweep builds its sequences. */
 export const EVENTS = {
   all: ALL_EVENTS,
-  core: ALL_EVENTS.filter((event) => CORE_ACTIONS.includes(actionOf(event))),
+  core: ALL_EVENTS.filter((event) => CORE_ACTIONS.has(actionOf(event))),
 } as const;
 
 export type EventSet = keyof typeof EVENTS;

@@ -139,8 +139,10 @@ export class JudgedCluster {
   }
 
   #healableLinksOf(server: Server): string[] {
-    const isolated = [...this.servers.values()].filter((each) => this.isCutOff(each)).map(({ host }) => host);
-    const others = this.#othersOf(server).filter((other) => !isolated.includes(other));
+    const isolated = new Set(
+      [...this.servers.values()].filter((each) => this.isCutOff(each)).map(({ host }) => host),
+    );
+    const others = this.#othersOf(server).filter((other) => !isolated.has(other));
     return others.map((other) => linkOf(server.host, other)).filter((link) => this.#heals.has(link));
   }
 

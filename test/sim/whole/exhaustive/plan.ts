@@ -28,7 +28,7 @@ const SEQUENCE_SWEEPS: readonly Sweep[] = [
 ];
 
 /** With default settings, the faults of these operations run completely. Other parts are sampled, unless they are named. */
-const COMPLETE_OPERATIONS: readonly Operation[] = ["election", "removal", "restart", "failover"];
+const COMPLETE_OPERATIONS = new Set<Operation>(["election", "removal", "restart", "failover"]);
 const STEP_SAMPLE = 30;
 
 /** Narrows the sweeps. By default, all listed sweeps run. */
@@ -107,7 +107,7 @@ function stepParts(selection: Selection): Part[] {
       .map((configuration) => {
         const isComplete =
           selection.operation !== undefined ||
-          (configuration === "default" && COMPLETE_OPERATIONS.includes(operation));
+          (configuration === "default" && COMPLETE_OPERATIONS.has(operation));
         const sample = selection.sample ?? (isComplete ? undefined : STEP_SAMPLE);
         return {
           name: `${sample === undefined ? "" : "random "}steps of the ${operation}, ${configuration}`,

@@ -52,10 +52,11 @@ function runEvents(sim: Simulation, job: SequenceJob): Outcome {
       return events[position];
     }),
   );
+  const extend = (event: Event): Job => ({ ...job, events: [...events, event] });
   const options = `--size ${job.size} --events ${job.eventSet} --depth ${job.depth} --sequence '${events}'`;
   return {
     failure: describe(job, events.map(inWords).join(", then ") || "no event", options, problems),
-    next: extensions.map((event) => ({ ...job, events: [...events, event] })),
+    next: extensions.map(extend),
   };
 }
 
