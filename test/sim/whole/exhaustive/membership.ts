@@ -114,5 +114,5 @@ export async function removeLostNodes(judged: JudgedCluster): Promise<void> {
 /** A node may have missed CLUSTER FORGET, and a replica refuses to forget its master until it follows the successor. */
 export async function repeatForgetting({ cluster, destroyed }: JudgedCluster): Promise<void> {
   for (const { id } of destroyed)
-    await Promise.all(cluster.servers.map((server) => server.call("CLUSTER", "FORGET", id)));
+    void (await Promise.all(cluster.servers.map((server) => server.call("CLUSTER", "FORGET", id))));
 }
