@@ -27,7 +27,7 @@ import {
   replicateUnnoticedSuccessor,
 } from "./failover/successor.ts";
 import { challenge } from "./failover/in-sync/list-changes.ts";
-import { isUnelectedClaim, releaseForeignShard } from "./failover/in-sync/records.ts";
+import { isUnelectedClaim, ownRecord, releaseForeignShard } from "./failover/in-sync/records.ts";
 import { restoreForgottenRole } from "./failover/in-sync/recovery.ts";
 import { postponeDemotion, resumeDemotions } from "./gossip/demotions.ts";
 import { broadcastPong } from "./gossip/heartbeats.ts";
@@ -63,7 +63,11 @@ export function applyClaims(step: StepContext, sender: ClusterNode, header: Head
   if (state.isLoading) return;
   restoreForgottenRole(step, header);
   if (postponeDemotion(step, sender, header)) return;
-  if (header.master === null && isUnelectedClaim(state, sender, header)) return challenge(step, true);
+  if (header.master === null && isUnelectedClaim(state, sender, header)) {
+    // The sender replies if its record is newer. It does not resend one that this node acknowledged before its disk was rolled back.
+    step.sendTo(sender, { type: "record", record: ownRecord(state)!, voters: undefined });
+    return challenge(step, true);
+  }
   // Update the sender's configEpoch here, together with its slots, and not in `applyHeader`. Otherwise the
   // sender could appear to own slots that it has given away, under its new epoch, and the new owner's claim
   // would lose. A replica's header carries its master's configEpoch, so the value is recorded only if the
