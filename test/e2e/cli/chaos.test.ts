@@ -286,12 +286,15 @@ test("delay slows traffic in either direction, and drop stalls it, until heal", 
   await chaos("heal");
   await eventually(async () => (await writeMs()) < 299, "the delay is removed");
   await chaos("drop", 0.999999);
-  const isLost = async (): Promise<boolean> => {
-    await client.ok("SET", key, "2");
-    return (await client.ask("WAIT", "1", "100")) === 0;
+  // The master reaches neither its replica nor the voters that could unlist the replica.
+  let write: Promise<unknown> | undefined;
+  const isStalled = async (): Promise<boolean> => {
+    write = client.ask("SET", key, "2");
+    return (await Promise.race([write, Bun.sleep(1000)])) === undefined;
   };
-  await eventually(isLost, "the write does not reach the replica");
+  await eventually(isStalled, "the write gets no reply");
   await chaos("heal");
+  expect(await write).toBe("OK");
   expect(await client.ask("WAIT", "1", "0")).toBe(1);
   client.close();
 });
