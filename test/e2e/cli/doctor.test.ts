@@ -79,7 +79,7 @@ test("a safe slotmesh cluster has no finding, until a zone has a whole shard or 
   expect(await slotmesh("doctor", port)).toMatchObject({
     code: 0,
     output: expect.stringMatching(
-      /^A failover can lose .*\n6 nodes in 3 failure domains: nothing serious, 0 warnings, 0 notes\n$/s,
+      /^A failover loses no .*\n6 nodes in 3 failure domains: nothing serious, 0 warnings, 0 notes\n$/s,
     ),
   });
   expect((await slotmesh("status", port)).output).not.toContain("doctor");
