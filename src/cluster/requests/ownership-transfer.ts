@@ -23,7 +23,7 @@ import { addSlot } from "../../base/slot-bitmap.ts";
 import type { NodeId } from "../bus/message.ts";
 import { applyClaim } from "../claims.ts";
 import { endHandover } from "../handover.ts";
-import { hasFailed, isMaster, isReplica } from "../node.ts";
+import { type ClusterNode, hasFailed, isMaster, isReplica } from "../node.ts";
 import { maxAcceptedEpoch } from "../packet-validation.ts";
 import { type ClusterState, isFailingOver } from "../state.ts";
 import type { StepContext } from "../step-context.ts";
@@ -192,7 +192,15 @@ export function outcomeOf(
   const { myself, slots } = state;
   const owners = new Set(moved.map((slot) => slots.owner(slot)));
   if (owners.size === 1 && owners.has(myself)) return `TAKEN ${myself.configEpoch}`;
-  const isStillAtSource = [...owners].some((owner) => owner === undefined || owner.id === source);
+  // A promoted replica does not claim the frozen slots, so they still appear to belong to its predecessor.
+  const asker = state.nodes.get(source);
+  const isPredecessor = (owner: ClusterNode): boolean =>
+    asker !== undefined &&
+    state.shardIdOf(owner) === state.shardIdOf(asker) &&
+    owner.configEpoch < asker.configEpoch;
+  const isStillAtSource = [...owners].some(
+    (owner) => owner === undefined || owner.id === source || isPredecessor(owner),
+  );
   return isStillAtSource ? "NEVER" : undefined;
 }
 

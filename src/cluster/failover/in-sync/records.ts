@@ -95,6 +95,7 @@ function onOwnRecordReplaced(
   const master = state.nodes.get(record.master);
   if (master !== undefined && master !== state.shardMasterOf(state.myself)) ping(step, master);
   if (!isMaster(state.myself)) return;
+  const wasLeaving = state.term?.removing.includes(record.master) === true; // that removal was never decided
   state.term = undefined;
   step.do({ type: "listChanged" });
   // The claim follows the record, and paused clients are then redirected without an error.
@@ -105,7 +106,9 @@ function onOwnRecordReplaced(
     state.status.isSuccessorListed &&
     previous?.master === record.master;
   const isListed =
-    previous?.master === state.myself.id && previous.isBinding && lists(previous, record.master);
+    previous?.master === state.myself.id &&
+    previous.isBinding &&
+    (wasLeaving || lists(previous, record.master));
   state.status = recovering(step.nowMs, wasListed || isListed);
   step.markTopologyChanged();
 }
