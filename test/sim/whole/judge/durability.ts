@@ -21,6 +21,9 @@ import {
 } from "./observations.ts";
 import type { Probe, Write } from "./probe.ts";
 
+/** A master lists a new replica within this time of its first write. */
+const LISTING_MS = 500;
+
 const NO_FILES: DiskImage = new Map();
 
 /** Returns the files on which a server's writes survive a power failure. */
@@ -36,6 +39,8 @@ export class Durability {
   readonly #endedCopies = new Map<Write, number>();
   /** The nodes that had the newest write when it was acknowledged. */
   #current: readonly Server[];
+  /** When each server first had a write at its acknowledgement. */
+  readonly #firstCopiesAtMs = new Map<Server, number>();
   /** The number of the last write for which each server was current. */
   readonly #lastNumbers = new Map<Server, number>();
 
@@ -46,6 +51,7 @@ export class Durability {
     private readonly excusesLosses: boolean,
   ) {
     this.#current = cluster.servers;
+    for (const server of cluster.servers) this.#firstCopiesAtMs.set(server, -Infinity);
   }
 
   onAck(write: Write): void {
@@ -58,7 +64,12 @@ export class Durability {
       this.#premature.add(write);
     if (write.process.isAlive) this.#destroyed.delete(write);
     if (write !== this.probe.newestAcked) return;
-    this.#current = copies.filter((server) => server === write.server || !isBarred(server));
+    const { nowMs } = this.cluster.sim;
+    const isNew = (server: Server): boolean =>
+      nowMs - this.#firstCopiesAtMs.getOrInsert(server, nowMs) < LISTING_MS;
+    this.#current = copies.filter(
+      (server) => server === write.server || !(isNew(server) || isBarred(server)),
+    );
     for (const server of this.#current) this.#lastNumbers.set(server, write.number);
   }
 
