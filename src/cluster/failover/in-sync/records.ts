@@ -95,7 +95,7 @@ function onOwnRecordReplaced(
   const master = state.nodes.get(record.master);
   if (master !== undefined && master !== state.shardMasterOf(state.myself)) ping(step, master);
   if (!isMaster(state.myself)) return;
-  const wasLeaving = state.term?.removing.includes(record.master) === true; // that removal was never decided
+  const wasLeaving = state.term?.removing.some(({ id }) => id === record.master) === true; // that removal was never decided
   state.term = undefined;
   step.do({ type: "listChanged" });
   // The claim follows the record, and paused clients are then redirected without an error.
