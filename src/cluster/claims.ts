@@ -265,6 +265,7 @@ function handleSlotLoss(step: StepContext, loss: Loss): void {
   const isUpToDate = state.isCurrent && !isReplaced && state.replacedTicks === 0;
   const kept = withKeys.filter((slot) => isUpToDate || keepsKeys(step, slot));
   const mustStay = kept.length > 0 || (isUpToDate && hasImportedKeys(step));
+  if (isLast && isMigration && state.status.kind === "serving") step.do({ type: "exportedLastSlot" });
   if (isLast && !mustStay) {
     if (isBeingReplaced(state)) rejoinShard(step);
     else if (state.options.allowReplicaMigration || isWholeClaim) {

@@ -126,6 +126,8 @@ export type ClusterEffect =
   | { readonly type: "resumeWrites" }
   /** The nodes that a write waits for may have changed (see `awaitedNodes` in failover/in-sync/list-changes.ts). */
   | { readonly type: "listChanged" }
+  /** The targets of atomic migrations have committed all of this master's data. */
+  | { readonly type: "exportedLastSlot" }
   /** Deliver a Pub/Sub message from another node to local subscribers. */
   | {
       readonly type: "deliver";

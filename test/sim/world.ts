@@ -513,6 +513,7 @@ export class World implements WorldContext {
       case "resolve":
         return this.feed(node, { type: "resolved", name: effect.name, ips: [] });
       case "disownSlotKeys":
+      case "exportedLastSlot":
       case "handoverStarted":
       case "handoverReady":
       case "handoverEnded":

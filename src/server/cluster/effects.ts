@@ -82,6 +82,8 @@ export class ClusterEffects {
         pauses.begin("failover", "write", Infinity);
         this.parts.slotMigrations.wake(); // the masters must vote for the replica, not for a slot transfer
         return cluster.reportReplication(); // writes are paused, so the offset is final
+      case "exportedLastSlot":
+        return replication.master.acks.onExportedAll();
       case "listChanged":
         return replication.master.acks.refresh();
       case "resumeWrites":

@@ -2,7 +2,7 @@
 // reveal. The condition applies to a client from its first key access on, so monitoring clients never wait.
 // cluster/failover/in-sync/ decides on the list, from the progress that this class reports.
 import type { NodeId } from "../../cluster/bus/message.ts";
-import { awaitedMembers, mayList } from "../../cluster/failover/in-sync/list-changes.ts";
+import { membersToCommitOn, mayList } from "../../cluster/failover/in-sync/list-changes.ts";
 import { lists, ownRecord } from "../../cluster/failover/in-sync/records.ts";
 import type { ClusterState } from "../../cluster/state.ts";
 import type { Member, ReplicaProgress } from "../../cluster/state/in-sync.ts";
@@ -223,7 +223,7 @@ export class WriteAcks implements ReplyCondition {
     if (view.options.isAsync !== true) this.parts.clients.setAckCondition(this);
     const hasEpoch = this.#beginEpoch(view);
     this.#updateLinks(view);
-    const listed = hasEpoch ? awaitedMembers(view) : undefined;
+    const listed = hasEpoch ? membersToCommitOn(view) : undefined;
     const joined = [...this.#links].flatMap(([id, { pace, session }]) =>
       pace.isAwaited ? [{ id, session }] : [],
     );
@@ -325,6 +325,11 @@ export class WriteAcks implements ReplyCondition {
   /** Appends nothing more: a replica must not get past the position that the node saves. */
   stop(): void {
     this.#isStopped = true;
+  }
+
+  /** Releases the replies whose data the new owners have committed. The replicas are about to leave this master. */
+  onExportedAll(): void {
+    this.#replies.releaseAll();
   }
 
   /** A blocked client stays open, because it has read nothing and gets a redirect. */

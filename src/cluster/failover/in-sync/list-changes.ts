@@ -46,6 +46,16 @@ export function awaitedMembers(state: State): readonly Member[] | undefined {
 export const awaitedNodes = (state: State): readonly NodeId[] | undefined =>
   awaitedMembers(state)?.map(({ id }) => id);
 
+/**
+ * Like `awaitedMembers`, but without the nodes being removed while this master serves no keys. A drained master is forgotten,
+ * so it gets no quorum, and must still redirect its clients.
+ */
+export function membersToCommitOn(state: State): readonly Member[] | undefined {
+  const { myself, slots, term } = state;
+  const servesKeys = myself.slotCount > 0 || slots.importing.size > 0;
+  return awaitedMembers(state)?.filter((member) => servesKeys || !term!.removing.includes(member));
+}
+
 /** Returns true if writes should wait for this replica. One that may not be elected is not waited for. */
 export function mayList(state: State, node: ClusterNode | undefined): boolean {
   const { myself, options, status } = state;
@@ -409,7 +419,7 @@ function updateBlocked(step: StepContext): void {
   const limitMs = Math.max(options.nodeTimeoutMs / 2, ASK_EVERY_MS);
   const isBlocked =
     nowMs - (term!.pendingSinceMs ?? nowMs) > limitMs &&
-    awaitedNodes(state)?.every((id) => isResponsive(step, id)) !== true;
+    membersToCommitOn(state)?.every(({ id }) => isResponsive(step, id)) !== true;
   if (status.kind !== (isBlocked ? "serving" : "blocked")) return;
   state.status = isBlocked ? { kind: "blocked" } : SERVING;
   step.pending.health = true;

@@ -181,6 +181,34 @@ describe("key by key", () => {
 });
 
 describe("atomic", () => {
+  bedScenario(
+    "a drained master redirects its clients although it gets no quorum",
+    { ...LAYOUT, directives: { "cluster-allow-replica-migration": "no" } },
+    async (bed) => {
+      await bed.must("m0", "CLUSTER MIGRATESLOTS SLOTSRANGE 0 2000 NODE $m1");
+      await bed.until(() => bed.ownerOf(0) === "m1", 5000);
+      await bed.must("m0", "CLUSTER MIGRATESLOTS SLOTSRANGE 2001 5460 NODE $m2");
+      await bed.until(() => bed.ownerOf(5460) === "m2", 5000);
+      for (const name of ["m1", "r1a", "m2"]) await bed.must(name, "CLUSTER FORGET $m0");
+      bed.kill("r0a");
+      await bed.sim.sleep(1500);
+      expect(await bed.call("m0", `SET ${NEW_KEY} 1`)).toStartWith("-MOVED");
+    },
+  );
+
+  bedScenario(
+    "a source that exports its last slot sends the replies that wait for its replica",
+    LAYOUT,
+    async (bed) => {
+      await bed.must("m0", "CLUSTER MIGRATESLOTS SLOTSRANGE 0 5460 NODE $m2");
+      await bed.until(() => bed.state("m2").reservations.size > 0, 5000);
+      bed.pause("r0a");
+      expect(await bed.call("m0", `SET ${NEW_KEY} written`)).toBe("OK");
+      expect(bed.isMaster("m0")).toBe(false);
+      expect(await bed.call("m2", `GET ${NEW_KEY}`)).toBe("written");
+    },
+  );
+
   /** Starts the migration, and cuts these nodes off just before the target takes the slot. */
   async function isolateDuringTransfer(bed: Testbed, ...side: string[]): Promise<void> {
     await fillSlot(bed);
