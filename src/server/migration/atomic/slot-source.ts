@@ -2,6 +2,7 @@
 // snapshot of the slots, followed by all their later changes.
 import { SLOT_COUNT } from "../../../../assembly/abi.ts";
 import { rangeWords, type SlotRange } from "../../../base/slot-bitmap.ts";
+import { hasFailed } from "../../../cluster/node.ts";
 import { transferStatusOf, checkCanExport } from "../../../cluster/requests/ownership-transfer.ts";
 import type { Refusal } from "../../../cluster/requests/request.ts";
 import type { Config } from "../../../config/config.ts";
@@ -198,8 +199,13 @@ export class SlotSource {
     const { waiters } = this.parts;
     const isCommitted = waiters.requestCommit();
     const proceed = (): void => this.#feed({ type: "announced" });
-    if (isCommitted()) proceed();
-    else this.#stopWaiting = waiters.watch(isCommitted, proceed);
+    // `cluster-write-acks` keeps failed replicas listed, and moving the slots away is a remedy for such a shard.
+    const { state } = this.cluster;
+    const hasOnlyFailedReplicas = (): boolean =>
+      state.options.writeAcks > 0 && state.replicasOf(state.myself).every(hasFailed);
+    const isDone = (): boolean => isCommitted() || hasOnlyFailedReplicas();
+    if (isDone()) proceed();
+    else this.#stopWaiting = waiters.watch(isDone, proceed);
   }
 
   #onRejected({ error }: Refusal): void {
