@@ -64,6 +64,7 @@ export function takeSlotCheckpoint(state: ClusterState, slot: number): Restore {
   const isDisowned = slots.isDisowned(slot);
   const target = slots.migrating.get(slot);
   const source = slots.importing.get(slot);
+  const unconfirmed = slots.unconfirmed.get(slot);
   const isDeparted = slots.departed.has(slot);
   const unverified = slots.unverified.get(slot);
   const restoreSent = checkpointMap(state.sent);
@@ -74,6 +75,7 @@ export function takeSlotCheckpoint(state: ClusterState, slot: number): Restore {
     if (isDisowned) slots.disown(slot);
     restoreEntry(slots.migrating, slot, target);
     restoreEntry(slots.importing, slot, source);
+    restoreEntry(slots.unconfirmed, slot, unconfirmed);
     if (isDeparted) slots.departed.add(slot);
     else slots.departed.delete(slot);
     restoreEntry(slots.unverified, slot, unverified);

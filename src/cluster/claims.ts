@@ -43,6 +43,7 @@ import { checkClaims, markDeparted, openImport } from "./stale-keys.ts";
 import { type ClusterState, isFailingOver } from "./state.ts";
 import type { Link } from "./state/link.ts";
 import type { StepContext } from "./step-context.ts";
+import { adoptClosedImports, isTakenBack, masterReopens, noteConfirmations } from "./unconfirmed-imports.ts";
 
 /** Applies the currentEpoch and replication offset from any packet of a known node. */
 export function applyHeader(step: StepContext, sender: ClusterNode, header: Header): void {
@@ -63,6 +64,7 @@ export function applyClaims(step: StepContext, sender: ClusterNode, header: Head
   if (state.isLoading) return;
   restoreForgottenRole(step, header);
   if (postponeDemotion(step, sender, header)) return;
+  if (header.master === null) adoptClosedImports(step, sender, header);
   if (header.master === null && isUnelectedClaim(state, sender, header)) {
     // The sender replies if its record is newer. It does not resend one that this node acknowledged before its disk was rolled back.
     step.sendTo(sender, { type: "record", record: ownRecord(state)!, voters: undefined });
@@ -86,6 +88,7 @@ export function applyClaims(step: StepContext, sender: ClusterNode, header: Head
     correctStaleClaim(step, sender, header);
   }
   replicateSuccessor(step);
+  noteConfirmations(step, sender, header);
   if (!isMaster(sender)) return;
   if (sender.slotCount > 0) releaseForeignShard(step, sender);
   replicateUnnoticedSuccessor(step, sender);
@@ -161,6 +164,7 @@ export function applyClaim(
     (!state.replacedTargets.has(claimant.id) && (isCommitted || state.replicasOf(claimant).length === 0));
   const withKeys: number[] = [];
   const transferred: number[] = [];
+  const takenBack: number[] = [];
   const lost: number[] = [];
   let changed = false;
   slots.confirmAll(claimant, claimed);
@@ -177,6 +181,7 @@ export function applyClaim(
     const isOutranked = owner !== undefined && owner.configEpoch >= configEpoch && !winsTie;
     if (isOutranked && !slots.isDisowned(slot) && !isExpected) return;
     if (!isOwnShard || slots.migrating.get(slot) !== UNFILLED) slots.migrating.delete(slot);
+    if (owner === myself && isTakenBack(state, slot, claimant)) takenBack.push(slot);
     if (slots.leaving.delete(slot)) transferred.push(slot);
     else if (owner === myself && keyspace.countKeysInSlot(slot) > 0) withKeys.push(slot);
     if (owner !== undefined && owner === myShardMaster) lost.push(slot);
@@ -216,6 +221,7 @@ export function applyClaim(
     lost,
     withKeys,
     transferred,
+    takenBack,
   });
 }
 
@@ -243,6 +249,8 @@ interface Loss {
    */
   readonly transferred: readonly number[];
   readonly withKeys: readonly number[];
+  /** The lost slots that this master had just imported from the claimant's shard (see unconfirmed-imports.ts). */
+  readonly takenBack: readonly number[];
 }
 
 /**
@@ -263,8 +271,12 @@ function handleSlotLoss(step: StepContext, loss: Loss): void {
   if (isPromotedReplica || (wasAway(step) && !isMigration) || isBeingReplaced(state))
     noteTakenSlots(step, claimant, lost.length);
   const isUpToDate = state.isCurrent && !isReplaced && state.replacedTicks === 0;
-  const kept = withKeys.filter((slot) => isUpToDate || keepsKeys(step, slot));
-  const mustStay = kept.length > 0 || (isUpToDate && hasImportedKeys(step));
+  const kept = new Set([
+    ...loss.takenBack,
+    ...withKeys.filter((slot) => isUpToDate || keepsKeys(step, slot)),
+  ]);
+  const mustStay =
+    kept.size > 0 || (isUpToDate && hasImportedKeys(step)) || (isLast && masterReopens(step, lost, claimant));
   if (isLast && isMigration && state.status.kind === "serving") step.do({ type: "exportedLastSlot" });
   if (isLast && !mustStay) {
     if (isBeingReplaced(state)) rejoinShard(step);
@@ -276,7 +288,7 @@ function handleSlotLoss(step: StepContext, loss: Loss): void {
       becomeReplicaOf(step, claimant);
     }
   }
-  if (isMaster(myself)) handleLostKeys(step, claimant, withKeys, new Set(kept));
+  if (isMaster(myself)) handleLostKeys(step, claimant, withKeys, kept);
   markDeparted(step, lost);
   if (isMaster(myself) && transferred.length > 0) {
     step.do({ type: "disownSlotKeys", slots: transferred });
@@ -345,7 +357,7 @@ export function hasImportedKeys({ state, keyspace }: StepContext): boolean {
  * before its last key moved, or if two migrations overlapped. The master then keeps the keys and sets the
  * slots to importing, whereas redis-server would delete the keys. If this master was offline or cut off, its
  * keys are outdated and are deleted after a short delay.
- * @param kept the slots in `withKeys` whose keys are kept
+ * @param kept the slots whose keys are kept. An unconfirmed import is among them even if this master was away.
  */
 function handleLostKeys(
   step: StepContext,

@@ -81,6 +81,7 @@ import { ClusterState, randomId, type ReplicationFacts } from "./state.ts";
 import { recovering } from "./state/in-sync.ts";
 import { StepContext, UNSOLICITED_PONGS_PER_TICK } from "./step-context.ts";
 import { tick } from "./tick.ts";
+import { restoreUnconfirmed } from "./unconfirmed-imports.ts";
 
 export interface ClusterMachine {
   /** The current state, read by CLUSTER replies and by routing. */
@@ -331,6 +332,7 @@ class Machine implements ClusterMachine {
       if (state.unsettledSinceMs !== undefined) state.unsettledSinceMs = step.nowMs;
     }
     if (state.status.kind === "recovering") state.status = recovering(step.nowMs);
+    restoreUnconfirmed(step);
     markMovedSlotsUnverified(step);
     if (state.slots.unverified.size > 0) step.markTopologyChanged(); // a master announces them as stale
     if (state.unsettledSinceMs === undefined) settleSlotsWithKeys(step, state.nodes.size === 1);

@@ -9,6 +9,7 @@ import { maxAcceptedEpoch } from "./packet-validation.ts";
 import { openImport } from "./stale-keys.ts";
 import type { ClusterState } from "./state.ts";
 import type { StepContext } from "./step-context.ts";
+import { reopenTakenBack, restoreUnconfirmed } from "./unconfirmed-imports.ts";
 
 /** Replica: applies a claim from the replication stream, unless the bus has already brought a later one. */
 export function applyLoggedClaim(step: StepContext, { node: id, epoch, slots }: SlotClaim): void {
@@ -35,6 +36,8 @@ export function reopenSlots(step: StepContext): void {
     if (kind === "importing") openImport(step, slot, other.id);
     else if (owner === myself) slots.migrating.set(slot, other.id);
   }
+  restoreUnconfirmed(step);
+  reopenTakenBack(step);
 }
 
 /**

@@ -120,6 +120,8 @@ export interface KeyspaceView {
   staleSlots?(): ReadonlySet<number>;
   /** Returns the key-by-key migrations that the replication stream shows. */
   openSlots?(): readonly OpenSlot[];
+  /** Returns the source's shard ID for each import that the replication stream shows as unconfirmed. */
+  unconfirmedImports?(): ReadonlyMap<number, string>;
   /** Returns the target of each slot that the replication stream shows in an atomic export. */
   leavingSlots?(): ReadonlyMap<number, NodeId>;
   /**

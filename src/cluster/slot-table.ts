@@ -30,6 +30,13 @@ import { PassedOffsets } from "./state/passed-offsets.ts";
 /** An import is `complete` if the master owned the slot when it logged the keys, as in an atomic migration. */
 export type ImportProgress = "partial" | "complete";
 
+export interface UnconfirmedImport {
+  /** The source's shard. */
+  readonly shardId: string;
+  /** The nodes of that shard that have stopped announcing the slot. */
+  readonly confirmedBy: readonly NodeId[];
+}
+
 const UNOWNED = 0;
 
 /**
@@ -82,6 +89,8 @@ export class SlotTable {
   readonly migrating = new Map<number, NodeId>();
   /** Slots in the IMPORTING state, each with its source. */
   readonly importing = new Map<number, NodeId>();
+  /** This node's imported slots that the source's shard may still take back (see unconfirmed-imports.ts). */
+  readonly unconfirmed = new Map<number, UnconfirmedImport>();
   /**
    * This node's slots that it is handing over at the end of an atomic slot migration, each with its target.
    * Requests for these slots wait until the transfer has succeeded or failed (see
@@ -174,6 +183,7 @@ export class SlotTable {
     const owner = this.owner(slot);
     if (owner === undefined) return;
     this.owners[slot] = UNOWNED;
+    if ((owner.flags & FLAG_MYSELF) !== 0) this.unconfirmed.delete(slot);
     removeSlot(writableSlots(owner), slot);
     owner.slotCount--;
     owner.slotsVersion = ++this.#version;

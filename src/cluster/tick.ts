@@ -26,6 +26,7 @@ import { replicateFromMaster } from "./roles.ts";
 import { replicateFromGrandmaster } from "./failover/successor.ts";
 import { type ClusterState, isRedisServer } from "./state.ts";
 import type { StepContext } from "./step-context.ts";
+import { settleUnconfirmed } from "./unconfirmed-imports.ts";
 import { advanceAddressCheck } from "./address-check.ts";
 
 const SILENCE_MIN_MS = 10_000;
@@ -50,6 +51,7 @@ export function tick(step: StepContext, tickNumber: number): void {
     pingReturnedMaster(step);
   }
   if (isSecondOver) moveToOrphan(step);
+  settleUnconfirmed(step);
   deleteLostKeys(step);
 }
 

@@ -3,12 +3,13 @@
 //
 //   slotmesh:migrating id target 0-99   this master is the source. The mark outlasts the migration if the slots leave
 //   slotmesh:importing id 0-99          this master is the target
+//   slotmesh:imported shardId 0-99      this master has taken the slots, but the source's shard may not know of that
 //   slotmesh:settled 0-99               removes the marks of these slots
 import { CONTROL_RECORD_PREFIX } from "../log/record-stream.ts";
 import { formatSlots, parseSlots } from "./control-records.ts";
 
 /** The marks that a replica derives from a Valkey master have no ID. */
-export type SplitMark = `${"migrating" | "importing"}${"" | ` ${string}`}`;
+export type SplitMark = `${"migrating" | "importing"}${"" | ` ${string}`}` | `imported ${string}`;
 
 export interface SplitRecord {
   readonly mark: SplitMark | "settled";
@@ -16,7 +17,7 @@ export interface SplitRecord {
 }
 
 const PATTERN =
-  /^slotmesh:((?:migrating|importing)(?: [0-9a-f]{40}){0,2}|settled)((?: \d{1,5}(?:-\d{1,5})?)+)$/;
+  /^slotmesh:((?:migrating|importing)(?: [0-9a-f]{40}){0,2}|imported [0-9a-f]{40}|settled)((?: \d{1,5}(?:-\d{1,5})?)+)$/;
 
 export const formatSplitRecord = ({ mark, slots }: SplitRecord): string =>
   `${CONTROL_RECORD_PREFIX}${mark} ${formatSlots(slots.toSorted((a, b) => a - b))}`;

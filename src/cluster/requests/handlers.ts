@@ -27,6 +27,7 @@ import { becomeMaster, becomeReplicaOf } from "../roles.ts";
 import { endSolo, isAlone } from "../solo.ts";
 import { markDeparted, openImport } from "../stale-keys.ts";
 import type { StepContext } from "../step-context.ts";
+import { awaitConfirmation } from "../unconfirmed-imports.ts";
 import { endHandover, prepareHandover, sendHandoverReport } from "../handover.ts";
 
 type Request<T extends ClusterRequest["type"]> = ClusterRequest & { readonly type: T };
@@ -358,6 +359,7 @@ function openSlot(
   if (isReplica(node)) return refuse("Target node is not a master");
   if (to === "migrating") slots.migrating.set(slot, id);
   else openImport(step, slot, id);
+  slots.unconfirmed.delete(slot); // the new migration may return the slot to its former source
   // A power failure must not keep the deletion of the moved keys and lose the state that redirects their clients.
   if (to === "migrating" && step.keyspace.isDurable?.() === true) step.saveNow();
   return undefined;
@@ -393,6 +395,7 @@ function closeSlot(step: StepContext, slot: number, id: string): Answer | undefi
 /** Completes an import. The new epoch makes this node's claim beat the former owner's on every node. */
 function takeImported(step: StepContext, slot: number): void {
   bumpWithoutConsensus(step);
+  awaitConfirmation(step, slot, step.state.slots.importing.get(slot)!);
   step.state.slots.importing.delete(slot);
   step.pending.announce = true;
 }

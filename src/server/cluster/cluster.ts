@@ -127,6 +127,7 @@ export class Cluster implements ClusterApi, NeededFiles {
       admitsPeer: (peer) => parts.soloDatabases.admitsPeer(peer),
       staleSlots: () => parts.slotEffects.staleSlots,
       openSlots: () => parts.splitSlots.openSlots,
+      unconfirmedImports: () => parts.splitSlots.unconfirmedImports,
       leavingSlots: () => parts.slotEffects.leavingSlots,
       isDurable: () => config.flag("appendonly"),
       replicationOffset: () => parts.backlog.end,

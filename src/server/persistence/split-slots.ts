@@ -3,6 +3,7 @@
 //
 // The marks are part of the dataset: the log has their changes in order with the keys, and each snapshot has them all.
 // A source keeps the mark of a slot that has left, because its replicas may learn of the new owner much later.
+// A target keeps a mark until the source's shard has released the slot (cluster/unconfirmed-imports.ts).
 import type { OpenSlot } from "../../cluster/options.ts";
 import { UNFILLED } from "../../cluster/slot-table.ts";
 import type { ClusterState } from "../../cluster/state.ts";
@@ -20,6 +21,8 @@ import type { ExecutionFrame } from "../writes/frame.ts";
 /** The AUX field in which Valkey lists its open slots, such as `5>id,7<id,`. */
 const VALKEY_FIELD = "cluster-slot-states";
 
+const IMPORTED = "imported ";
+
 export class SplitSlots {
   readonly #marks = new Map<number, SplitMark>();
 
@@ -28,8 +31,9 @@ export class SplitSlots {
     private readonly frame: ExecutionFrame,
   ) {}
 
+  /** Returns true if some keys of the slot may be on another shard. */
   has(slot: number): boolean {
-    return this.#marks.has(slot);
+    return this.#marks.get(slot)?.startsWith(IMPORTED) === false;
   }
 
   /** The slots that the marks show as open, each with the node at the other end. */
@@ -39,6 +43,12 @@ export class SplitSlots {
       const peer = state === "importing" ? source : target;
       return peer === undefined ? [] : [{ slot, state: state as OpenSlot["state"], peer }];
     });
+  }
+
+  /** The slots whose import is closed but unconfirmed, each with the ID of the source's shard. */
+  get unconfirmedImports(): Map<number, string> {
+    const marks = this.#marks.entries().filter(([, mark]) => mark.startsWith(IMPORTED));
+    return new Map(marks.map(([slot, mark]) => [slot, mark.slice(IMPORTED.length)]));
   }
 
   /** The records that a snapshot must include. */
@@ -57,7 +67,9 @@ export class SplitSlots {
       if (slots.migrating.has(slot) || slots.importing.has(slot)) continue;
       const [isOwned, wasImporting] = [slots.owner(slot) === myself, mark.startsWith("importing")];
       if (isOwned && wasImporting) this.#log(formatClaim(myself, [slot]), slot);
-      if (isOwned || wasImporting) this.set(slot, "settled");
+      const unconfirmed = slots.unconfirmed.get(slot);
+      if (unconfirmed !== undefined) this.set(slot, `${IMPORTED}${unconfirmed.shardId}`);
+      else if (isOwned || !mark.startsWith("migrating")) this.set(slot, "settled");
     }
   }
 

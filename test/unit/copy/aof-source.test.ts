@@ -423,6 +423,13 @@ test("--until needs the source of a key-by-key migration, even if its keys were 
   expect(await gapsOf(250, `@150; ${mark("migrating", "b")}`)).toEqual(gap);
 });
 
+test("--until does not need the source of an import that was closed by that time", async () => {
+  const mark = (side: string): string => `ECHO slotmesh:${side}_${"a".repeat(40)}_16383`;
+  const target = nodeWith(`@200; SET a 1; @300; ${mark("importing")}; @400; ${mark("imported")}`);
+  expect((await read(target, { untilSecond: 350 })).gaps).toHaveLength(1);
+  expect((await read(target, { untilSecond: 400 })).gaps).toEqual([]);
+});
+
 test("--until is not satisfied by a node that had exported the slot before", async () => {
   const slot = slotOf("b");
   const target = nodeWith(`@200; SET a 1; @300; ECHO slotmesh:arrived_${slot}`);

@@ -207,7 +207,7 @@ export class AofHistory {
     if (split === undefined) return;
     const [[side, sourceId], slot] = [split.mark.split(" "), split.slots[0]!];
     if (side !== "importing" && !isLater) this.laterKeyImports.delete(slot);
-    if (sourceId === undefined) return;
+    if (sourceId === undefined || side === "imported") return;
     if (side === "migrating") this.keyExporters.add(sourceId);
     else if (!this.laterKeyImports.has(slot)) this.laterKeyImports.set(slot, sourceId);
   }
