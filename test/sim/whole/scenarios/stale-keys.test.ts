@@ -129,7 +129,9 @@ test("a promoted replica keeps stale keys after its master has set their slot to
 
 test("a restarted master does not claim a slot that it gave away, even if it knows of no owner", () => {
   simulate(pickSeed(), async (sim) => {
-    const cluster = await Cluster.start(sim, { replicas: 1, directives: { "cluster-node-timeout": 5000 } });
+    // With an in-sync list, the source would keep the target as the owner until it has the shard's new record.
+    const directives = { "cluster-node-timeout": 5000, "async-replication": "yes" };
+    const cluster = await Cluster.start(sim, { replicas: 1, directives });
     const [source, , target, successor] = cluster.servers;
     await cluster.retry(source!, "SET", KEY, 1);
     await source!.must("SAVE");
