@@ -47,7 +47,10 @@ if (globalThis.Bun) {
 // A child follows the redirects of a cluster in memory.
 const cluster = await startCluster({ intercept: "cluster.invalid:7000", replicas: 0 });
 server.configure({ addresses: "cluster.invalid:7000" });
-const clusterWrite = `const redis = new (require("ioredis").Cluster)(["cluster.invalid:7000"], { clusterRetryStrategy: null });
+const clusterWrite = `const redis = new (require("ioredis").Cluster)(["cluster.invalid:7000"], {
+    clusterRetryStrategy: null,
+    slotsRefreshTimeout: 60_000,
+  });
   redis.set("key", "child").then(() => process.exit())`;
 await promisify(execFile)("node", ["-e", clusterWrite]);
 assert.equal(await cluster.command("GET", "key"), "child");
