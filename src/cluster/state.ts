@@ -504,3 +504,10 @@ export const isFailingOver = ({ manual, status }: Readonly<ClusterState>): boole
 
 /** The ID of a shard whose first master has this ID. */
 export const defaultShardId = (id: NodeId): string => id.split("").toReversed().join("");
+
+/** Returns the greatest epoch that this node knows of. */
+export function greatestEpoch({ currentEpoch, nodes }: Readonly<ClusterState>): number {
+  let greatest = currentEpoch;
+  for (const node of nodes.values()) greatest = Math.max(greatest, node.configEpoch);
+  return greatest;
+}

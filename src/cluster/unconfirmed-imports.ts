@@ -14,9 +14,8 @@ import { promotedMember } from "./failover/successor.ts";
 import { ping } from "./gossip/heartbeats.ts";
 import { type ClusterNode, isMaster } from "./node.ts";
 import { hasNextEpoch } from "./packet-validation.ts";
-import { greatestEpoch } from "./requests/reservations.ts";
 import { openImport } from "./stale-keys.ts";
-import { type ClusterState, isFailingOver } from "./state.ts";
+import { type ClusterState, greatestEpoch, isFailingOver } from "./state.ts";
 import type { StepContext } from "./step-context.ts";
 
 /** Returns the ID of a source's shard, or undefined if the source has been forgotten. */

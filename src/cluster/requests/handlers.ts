@@ -22,10 +22,11 @@ import {
 } from "./request.ts";
 import { claimLostSlots, finishRecovery, markUnfilled } from "./recover.ts";
 import { publish } from "../bus/pubsub.ts";
-import { cancelReservations, greatestEpoch, reserveEpoch } from "./reservations.ts";
+import { cancelReservations, reserveEpoch } from "./reservations.ts";
 import { becomeMaster, becomeReplicaOf } from "../roles.ts";
 import { endSolo, isAlone } from "../solo.ts";
 import { markDeparted, openImport } from "../stale-keys.ts";
+import { greatestEpoch } from "../state.ts";
 import type { StepContext } from "../step-context.ts";
 import { awaitConfirmation } from "../unconfirmed-imports.ts";
 import { endHandover, prepareHandover, sendHandoverReport } from "../handover.ts";

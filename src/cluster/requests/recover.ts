@@ -5,9 +5,9 @@ import { overrideRecord } from "../failover/in-sync/list-changes.ts";
 import { type ClusterNode, isReplica, isSuspectedOrFailed } from "../node.ts";
 import { hasNextEpoch, MAX_RECOVERY_EPOCH } from "../packet-validation.ts";
 import { UNFILLED } from "../slot-table.ts";
+import { greatestEpoch } from "../state.ts";
 import type { StepContext } from "../step-context.ts";
 import { type Answer, type ClusterRequest, OK, refuse } from "./request.ts";
-import { greatestEpoch } from "./reservations.ts";
 
 type Claim = ClusterRequest & { readonly type: "claimLostSlots" };
 

@@ -30,7 +30,7 @@ import {
 import { quorum } from "../failure.ts";
 import { hasFailed, isMaster, type ClusterNode, type PendingTransfer } from "../node.ts";
 import { hasNextEpoch } from "../packet-validation.ts";
-import { type ClusterState, isRedisServer } from "../state.ts";
+import { type ClusterState, greatestEpoch, isRedisServer } from "../state.ts";
 import type { StepContext } from "../step-context.ts";
 import { OK, refuse, type Answer } from "./request.ts";
 
@@ -45,13 +45,6 @@ const USABLE_FRACTION = 0.75;
 const RETRY_FRACTION = 0.5;
 
 const WAITING = refuse("The masters have not voted yet");
-
-/** Returns the greatest epoch that this node knows of. */
-export function greatestEpoch({ currentEpoch, nodes }: Readonly<ClusterState>): number {
-  let greatest = currentEpoch;
-  for (const node of nodes.values()) greatest = Math.max(greatest, node.configEpoch);
-  return greatest;
-}
 
 // --- The requester ---
 

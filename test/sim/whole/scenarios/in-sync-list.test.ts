@@ -158,19 +158,23 @@ describe("a master that is cut off", () => {
     await writer.untilAcked(LONG_MS);
   });
 
-  bedScenario("cannot take its slots back with an epoch that nobody voted for", layout(1), async (bed) => {
-    const writer = await SetWriter.start(bed);
-    bed.partition("m0");
-    await bed.until(() => bed.isMaster("r0a"), LONG_MS);
-    await writer.untilAcked(2000);
-    // Each bump needs a greater epoch of another node in the master's view, so the test supplies the result.
-    Object.assign(bed.state("m0"), { currentEpoch: 100 });
-    await bed.server("m0").connect().must("CLUSTER", "BUMPEPOCH");
-    bed.heal();
-    await bed.sim.sleep(LONG_MS);
-    await bed.untilAgreed(LONG_MS);
-    await writer.untilAcked(2000);
-  });
+  bedScenario(
+    "cannot take its slots back with an epoch for which no master voted",
+    layout(1),
+    async (bed) => {
+      const writer = await SetWriter.start(bed);
+      bed.partition("m0");
+      await bed.until(() => bed.isMaster("r0a"), LONG_MS);
+      await writer.untilAcked(2000);
+      // Each bump needs a greater epoch of another node in the master's view, so the test supplies the result.
+      Object.assign(bed.state("m0"), { currentEpoch: 100 });
+      await bed.server("m0").connect().must("CLUSTER", "BUMPEPOCH");
+      bed.heal();
+      await bed.sim.sleep(LONG_MS);
+      await bed.untilAgreed(LONG_MS);
+      await writer.untilAcked(2000);
+    },
+  );
 });
 
 describe("a master whose process ends", () => {
