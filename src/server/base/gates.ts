@@ -47,6 +47,9 @@ export const NEEDS_SNAPSHOT = 256;
 export const NEEDS_TRACKING = 1024;
 /** Closed while MIGRATE has keys in flight. A write to such a key waits for the outcome. */
 export const NEEDS_KEYS_NOT_IN_FLIGHT = 16384;
+/** Closed while the target of a migrating slot may have duplicates of this node's keys. */
+export const NEEDS_NO_DUPLICATE = 536870912;
+const MIGRATION_GATES = NEEDS_KEYS_NOT_IN_FLIGHT | NEEDS_NO_DUPLICATE;
 /** Always closed. Needed by commands that may do their slow part incrementally first. */
 export const NEEDS_PREPARATION = 32768;
 /** Closed while a request is being prepared. A write to the key that the preparation depends on waits. */
@@ -142,7 +145,7 @@ export class Gates {
       (command.preparation === undefined && (flags & BLOCKING_POP) === BLOCKING_POP ? NEEDS_PEER : 0) |
       (command.runs === undefined && command.rewritesKey !== true
         ? 0
-        : NEEDS_SNAPSHOT | NEEDS_KEYS_NOT_IN_FLIGHT | NEEDS_UNLOCKED_KEYS | NEEDS_ACKS | NEEDS_DATABASE) |
+        : NEEDS_SNAPSHOT | MIGRATION_GATES | NEEDS_UNLOCKED_KEYS | NEEDS_ACKS | NEEDS_DATABASE) |
       (command.whileSubscribed === true ? 0 : NEEDS_UNSUBSCRIBED) |
       (command.allowedInReplicationStream === true || (this.table.flags[id]! & REPLICATED_FLAGS) !== 0
         ? 0
@@ -160,9 +163,7 @@ function needsOf(flags: number): number {
     NEEDS_EVICTION |
     (writes ? NEEDS_MASTER_TO_WRITE : 0) |
     ((flags & flagBit.readonly) !== 0 ? NEEDS_MASTER_TO_READ : 0) |
-    (writes
-      ? NEEDS_WRITABLE | NEEDS_SNAPSHOT | NEEDS_DISK | NEEDS_KEYS_NOT_IN_FLIGHT | NEEDS_UNLOCKED_KEYS
-      : 0) |
+    (writes ? NEEDS_WRITABLE | NEEDS_SNAPSHOT | NEEDS_DISK | MIGRATION_GATES | NEEDS_UNLOCKED_KEYS : 0) |
     (writes || (flags & flagBit.readonly) !== 0 ? NEEDS_ACKS | NEEDS_DATABASE : 0) |
     ((flags & flagBit.stale) === 0 ? NEEDS_FRESH : 0) |
     ((flags & flagBit.loading) === 0 ? NEEDS_LOADED : 0) |

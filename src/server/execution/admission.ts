@@ -16,6 +16,7 @@ import {
   NEEDS_KEYS_NOT_IN_FLIGHT,
   NEEDS_LOADED,
   NEEDS_MEMORY,
+  NEEDS_NO_DUPLICATE,
   NEEDS_NO_FAILOVER,
   NEEDS_NO_FAULT,
   NEEDS_NO_TAKEOVER,
@@ -91,6 +92,9 @@ export class Admission {
   /** Upward links. Each is used only while its gate is closed. */
   snapshots!: SnapshotGuard;
   keysInFlight!: InFlightGuard;
+  slotsInDoubt!: {
+    check(client: ClientConnection, key: Slice, isMigrate: boolean): RouteRejection | undefined;
+  };
   subscribers!: { postpones(id: number, client: ClientConnection): boolean };
   redirects!: { check(closed: number, client: ClientConnection): RouteRejection | undefined };
   replicas!: { refuseWrite(id: number): ReplyError | undefined };
@@ -165,7 +169,8 @@ export class Admission {
     if ((closed & NEEDS_PEER) !== 0 && client.transaction === undefined) return POSTPONE;
     if ((closed & NEEDS_KEYS_NOT_IN_FLIGHT) !== 0 && this.#postponeForKeysInFlight(id, client))
       return POSTPONE;
-    return this.#checkBeforeRun(closed, id, client);
+    const doubt = (closed & NEEDS_NO_DUPLICATE) === 0 ? undefined : this.#checkDuplicates(id, client);
+    return doubt ?? this.#checkBeforeRun(closed, id, client);
   }
 
   /** The last checks: injected faults, and the work that precedes the request. */
@@ -284,6 +289,17 @@ export class Admission {
     });
     if (waits) keysInFlight.postpone(client);
     return waits;
+  }
+
+  #checkDuplicates(id: number, client: ClientConnection): RouteRejection | undefined {
+    if (!this.#runsNow(id, client)) return undefined;
+    const { router, table } = this.parts;
+    const isMigrate = table.rows[id]!.command.migratesKeys === true;
+    let rejection: RouteRejection | undefined;
+    router.eachWrittenKey(id, client.transaction, (key) => {
+      if (key !== undefined) rejection = this.slotsInDoubt.check(client, key, isMigrate) ?? rejection;
+    });
+    return rejection;
   }
 
   #isPermitted(client: ClientConnection): boolean {

@@ -333,6 +333,7 @@ function createChecks(
     "snapshots",
     "redirects",
     "keysInFlight",
+    "slotsInDoubt",
     "address",
     "settings",
     "subscribers",

@@ -39,7 +39,7 @@ export function createMigration(lower: LowerLayers): MigrationLayer {
   const { clients, tls } = lower.connections;
   const { changes, cron, eviction, feed, frame, pauses } = lower.writes;
   const { blockedClients, blocking, tracking } = lower.pubsub;
-  const { admission, dispatcher, scripting } = lower.execution;
+  const { admission, dispatcher, scripting, transactions } = lower.execution;
   const { controlRecord, databases, keyspace, persistence, snapshots, storedCatalog } = lower.persistence;
   const { master, state, transitions, waiters } = lower.replication.replication;
 
@@ -47,13 +47,17 @@ export function createMigration(lower: LowerLayers): MigrationLayer {
     blockedClients,
     blocking,
     changes,
+    clients,
+    config,
     feed,
     frame,
     gates,
     keyspace,
+    log,
     pauses,
     snapshots,
     tls,
+    transactions,
   });
   const exportTracker = new ExportTracker({ changes, feed, frame, keyspace, pauses, snapshots });
   const slotDeletions = exportTracker.deletions;
@@ -77,7 +81,9 @@ export function createMigration(lower: LowerLayers): MigrationLayer {
   const slotMigrations = new NodeSlotMigrations({
     blockedClients,
     config,
+    duplicates: migration.duplicates,
     log,
+    slotsInDoubt: migration.slotsInDoubt,
     table,
     tls,
     source: {
@@ -117,11 +123,13 @@ export function createMigration(lower: LowerLayers): MigrationLayer {
   transitions.demoting.on(() => slotMigrations.cancelDeletions());
   role.changed.on((isReplica) => isReplica && migration.abort());
   transitions.promoted.on(() => slotMigrations.recover());
+  transitions.promoted.on(() => migration.slotsInDoubt.addAll());
   databases.flushing.on((database = 0) => database === 0 && slotMigrations.beforeFlush());
 
   links.connect(eviction, "reclaimers", [slotDeletions, importStaging]);
   links.connect(blocking, "keysInFlight", migration.inFlight);
   links.connect(admission, "keysInFlight", migration.inFlight);
+  links.connect(admission, "slotsInDoubt", migration.slotsInDoubt);
   links.connect(state, "exports", exportTracker);
   links.declare(slotMigrations, "cluster");
   return { migration, exportTracker, slotDeletions, importInvalidations, importStaging, slotMigrations };

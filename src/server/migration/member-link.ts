@@ -1,4 +1,4 @@
-// Connects to another member of the cluster, for an atomic slot migration or a search.
+// Connects to another member of the cluster, for a slot migration or a search.
 //
 // A cluster without replicas often has no `masterauth`. In that case this node sends PING first. If the peer replies
 // with NOAUTH, this node logs in with its own `requirepass`.
@@ -6,6 +6,7 @@ import { bytesOf } from "../../base/byte-text.ts";
 import { isIdentified } from "../../cluster/links.ts";
 import type { ClusterNode } from "../../cluster/node.ts";
 import type { ClusterState } from "../../cluster/state.ts";
+import type { Config } from "../../config/config.ts";
 import { after } from "../../io/clock.ts";
 import { PeerLink, type PeerLinkParts, type PeerListener } from "./peer-link.ts";
 
@@ -20,6 +21,12 @@ export interface LinkRequest extends PeerListener {
    */
   readonly canUseRequirepass: boolean;
 }
+
+/** True if only authenticated nodes can join the bus. Otherwise any machine could join to receive `requirepass`. */
+export const mayRevealRequirepass = (config: Config): boolean =>
+  config.flag("cluster-bus-port-protected-mode") ||
+  config.text("cluster-bus-secret") !== "" ||
+  config.flag("tls-cluster");
 
 export function openMemberLink(
   parts: PeerLinkParts,

@@ -5,11 +5,10 @@ import { type Failure, unavailable } from "../../catalog/messages.ts";
 import type { NodeId } from "../../cluster/bus/message.ts";
 import type { ClusterNode } from "../../cluster/node.ts";
 import type { ClusterState } from "../../cluster/state.ts";
-import type { Config } from "../../config/config.ts";
 import type { Timer } from "../../io/clock.ts";
 import { ReplyError, withoutArguments } from "../../resp/errors.ts";
 import type { ReplyValue } from "../../resp/reply-reader.ts";
-import { openMemberLink } from "../migration/member-link.ts";
+import { mayRevealRequirepass, openMemberLink } from "../migration/member-link.ts";
 import type { PeerLink, PeerLinkParts } from "../migration/peer-link.ts";
 import { afterRunning } from "./retries.ts";
 
@@ -39,12 +38,6 @@ interface Pending<Request, Response> {
   readonly onResponse: OnResponse<Response>;
   readonly timer: Pick<Timer, "stop">;
 }
-
-/** True if only authenticated nodes can join the bus. Otherwise any machine could join to receive `requirepass`. */
-const mayRevealRequirepass = (config: Config): boolean =>
-  config.flag("cluster-bus-port-protected-mode") ||
-  config.text("cluster-bus-secret") !== "" ||
-  config.flag("tls-cluster");
 
 export class PeerConnection<Request, Response> {
   readonly #link: PeerLink;

@@ -14,6 +14,8 @@
 //   CLUSTER SYNCSLOTS EXPORT id target start end ...    asks the source to start; +OK or an error
 //   CLUSTER SYNCSLOTS CHECK target                      +OK if the target accepts this node's credentials
 //   CLUSTER SYNCSLOTS PING target                       +OK; sent to answer CHECK
+//
+// FENCE and DISCARD belong to key-by-key migration: see migrate/slots-in-doubt.ts.
 import { EXPORTED_DATABASE } from "../../../../assembly/abi.ts";
 import { toUnicode } from "../../../base/byte-text.ts";
 import {
@@ -46,6 +48,8 @@ import type { Reply } from "../../../resp/reply.ts";
 import { type ClientConnection, connectionOf } from "../../connections/client.ts";
 import type { NodeTls } from "../../connections/tls.ts";
 import type { BlockedClients } from "../../pubsub/blocked-clients.ts";
+import type { DuplicateDeletions } from "../migrate/duplicate-deletions.ts";
+import type { SlotsInDoubt } from "../migrate/slots-in-doubt.ts";
 import type { ClusterAccess } from "./cluster-access.ts";
 import { openMigrationLink } from "./migration-link.ts";
 import { keptDatabaseObstacle, pinnedTargetObstacle } from "./pinned-target.ts";
@@ -101,6 +105,8 @@ interface SlotMigrationsParts {
   readonly log: Log;
   readonly table: CommandTable;
   readonly blockedClients: BlockedClients;
+  readonly duplicates: DuplicateDeletions;
+  readonly slotsInDoubt: SlotsInDoubt;
   readonly source: SlotSourceParts;
   readonly target: SlotTargetParts;
 }
@@ -134,9 +140,11 @@ export class NodeSlotMigrations implements SlotMigrations {
 
   constructor(private readonly parts: SlotMigrationsParts) {}
 
-  /** Upward link for all of atomic migration. Undefined if cluster mode is off. */
+  /** Upward link for all of slot migration. Undefined if cluster mode is off. */
   set cluster(cluster: ClusterAccess | undefined) {
     this.#attached =
+      this.parts.duplicates.cluster =
+      this.parts.slotsInDoubt.cluster =
       this.parts.source.exportTracker.cluster =
       this.parts.target.importStaging.cluster =
         cluster;
@@ -273,6 +281,12 @@ export class NodeSlotMigrations implements SlotMigrations {
       }
       case "CHECK":
         return this.#checkAccess(client, id);
+      case "FENCE":
+        this.parts.duplicates.fence(connection, id, words.slice(2));
+        return reply.ok();
+      case "DISCARD":
+        this.parts.duplicates.discard(connection, id, words.slice(2));
+        return reply.ok();
       case "PING":
         return reply.ok();
       case "OUTCOME":
@@ -287,6 +301,7 @@ export class NodeSlotMigrations implements SlotMigrations {
    * bus may report the new owner before the target replies.
    */
   routesChanged(): void {
+    this.parts.slotsInDoubt.routesChanged();
     for (const target of this.#targets) target.routesChanged();
     if (this.#sources.size === 0) return;
     soon(() => {

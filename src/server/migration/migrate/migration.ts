@@ -18,6 +18,15 @@ import type { BlockedClients } from "../../pubsub/blocked-clients.ts";
 import { Deadlines } from "../../../io/deadlines.ts";
 import type { KeyspaceParts } from "../../../rdb/keyspace-sink.ts";
 import { Emitter } from "../../base/emitter.ts";
+import { isForeign } from "../../../cluster/node.ts";
+import type { Config } from "../../../config/config.ts";
+import { contained } from "../../../io/fault-domain.ts";
+import type { Log } from "../../../io/serving/log.ts";
+import type { Connection } from "../../../io/sockets.ts";
+import type { Slice } from "../../../resp/reply.ts";
+import { DuplicateDeletions, type DuplicateDeletionsParts } from "./duplicate-deletions.ts";
+import { LinkNames } from "./link-names.ts";
+import { SlotsInDoubt } from "./slots-in-doubt.ts";
 import { KeysInFlight } from "./keys-in-flight.ts";
 import { TargetLinks } from "./target-links.ts";
 import { RestoreEncoder } from "./restore-encoder.ts";
@@ -26,7 +35,9 @@ import { type Outcome, Transfer, type TransferHost } from "./transfer.ts";
 /** Idle request writers kept for reuse. */
 const SPARE_WRITERS = 4;
 
-interface MigrationParts {
+interface MigrationParts extends DuplicateDeletionsParts {
+  readonly config: Config;
+  readonly log: Log;
   readonly keyspace: KeyspaceParts;
   readonly tls: NodeTls;
   readonly changes: Changes;
@@ -43,25 +54,42 @@ interface MigrateJob {
   readonly client: ClientConnection;
   readonly transfer: Transfer;
   readonly keys: MovingKeys;
+  readonly slot: number;
+  /** True once keys may have left this node. */
+  hasSent: boolean;
 }
 
 export class NodeMigration implements Migration {
   readonly inFlight: KeysInFlight;
+  readonly slotsInDoubt: SlotsInDoubt;
+  readonly duplicates: DuplicateDeletions;
   /** Emitted when keys stop being in flight while writes are paused. A manual failover waits for that. */
   readonly settledWhilePaused = new Emitter();
   /** Emitted before a MIGRATE sends its keys. */
   readonly starting = new Emitter();
   readonly #links = new TargetLinks();
+  readonly #names = new LinkNames();
   readonly #deadlines = new Deadlines();
   readonly #jobs = new Set<MigrateJob>();
   readonly #writers: RequestWriter[] = [];
 
   constructor(private readonly parts: MigrationParts) {
     this.inFlight = new KeysInFlight(parts.gates, parts.keyspace.keys);
+    this.slotsInDoubt = new SlotsInDoubt({
+      ...parts,
+      inFlight: this.inFlight,
+      keys: parts.keyspace.keys,
+      names: this.#names,
+    });
+    this.duplicates = new DuplicateDeletions(parts);
   }
 
   get cachedLinkCount(): number {
     return this.#links.count;
+  }
+
+  checkSender(client: Client, key: Slice): void {
+    this.duplicates.checkSender(client.name, key);
   }
 
   begin(client: Client, request: MigrateRequest): void {
@@ -71,11 +99,12 @@ export class NodeMigration implements Migration {
     this.parts.blockedClients.block(connection, 0, {});
     this.inFlight.add(request.keys);
     const host: TransferHost = {
-      connect: (...target) => this.parts.tls.connect("tls-cluster", ...target),
+      connect: () => this.#connect(request),
       links: this.#links,
       deadlines: this.#deadlines,
       dependsOnVersion: () => this.parts.snapshots.oldestVersion("redis") !== RDB_VERSION,
       createEncoder: (isSelected: boolean, rdbVersion: number) => {
+        job.hasSent = true;
         const writer = this.#writers.pop() ?? new RequestWriter();
         return new RestoreEncoder(this.parts.keyspace, writer, database, request, isSelected, rdbVersion);
       },
@@ -93,7 +122,9 @@ export class NodeMigration implements Migration {
         if (this.#jobs.delete(job)) this.#end(job, database, request, outcome);
       }),
     );
-    const job = { client: connection, transfer, keys: request.keys };
+    request.keys.rewind();
+    const slot = this.parts.keyspace.keys.slotOf(request.keys.next);
+    const job: MigrateJob = { client: connection, transfer, keys: request.keys, slot, hasSent: false };
     this.#jobs.add(job);
     transfer.begin();
   }
@@ -114,15 +145,40 @@ export class NodeMigration implements Migration {
     for (const { transfer } of this.#jobs) transfer.abort();
     this.#jobs.clear();
     this.#links.stop();
+    this.#names.stop();
     this.#deadlines.stop();
+    this.slotsInDoubt.stop();
   }
 
-  #end({ client, keys }: MigrateJob, database: number, request: MigrateRequest, outcome: Outcome): void {
+  #connect(request: MigrateRequest): Promise<Connection> {
+    const { host, port, timeoutMs } = request;
+    const opening = this.parts.tls.connect("tls-cluster", host, port, timeoutMs);
+    const state = this.slotsInDoubt.cluster?.state;
+    // The host is not compared, because the request may use another name or address of the target.
+    const isTarget = (id: string): boolean => {
+      const node = state!.nodes.get(id);
+      return node !== undefined && !isForeign(node) && (node.port === port || node.otherPort === port);
+    };
+    if (state?.slots.migrating.values().some(isTarget) !== true) return opening;
+    return new Promise((resolve, reject) => {
+      const assignName = (connection: Connection): void =>
+        resolve(this.#names.assign(connection, state.myself.id, request));
+      opening.then(contained(assignName), reject);
+    });
+  }
+
+  #end(
+    { client, keys, slot, hasSent }: MigrateJob,
+    database: number,
+    request: MigrateRequest,
+    outcome: Outcome,
+  ): void {
     const { parts } = this;
     const { error } = outcome;
     parts.frame.run(() => {
       if (error !== undefined) keys.keepUnacknowledged(outcome.acknowledged);
       if (!request.copy) this.#delete(client, database, keys, outcome.acknowledged.length);
+      if (hasSent && (error !== undefined || request.copy)) this.slotsInDoubt.add(slot);
       this.#removeFromFlight(keys);
       if (error === undefined) parts.blockedClients.unblockAfterWrite(client, (reply) => reply.ok());
       else parts.blockedClients.unblockWithError(client, error);

@@ -24,7 +24,7 @@ const CHUNK_BYTES = 131_072;
 /** The versions to try, in a cycle. The last one simplifies streams, but keeps the expiry times of fields. */
 const RDB_VERSIONS = [RDB_VERSION_NEWEST, RDB_VERSION_VALKEY, RDB_VERSION];
 
-const targetError = (text: string): ReplyError =>
+export const targetError = (text: string): ReplyError =>
   new ReplyError(`ERR Target instance replied with error: ${text}`);
 
 export interface TransferHost {
@@ -87,6 +87,7 @@ export class Transfer implements Deadline {
   #connect(): void {
     const { host, port, timeoutMs } = this.request;
     const failed = contained((reason: unknown) => {
+      if (reason instanceof ReplyError) return this.#end({ acknowledged: [], error: reason });
       // Redis connects asynchronously, so it reports a refused connection as a write error.
       const error = isRefused(reason) ? CANNOT_WRITE_TO_TARGET : CANNOT_CONNECT_TO_TARGET;
       this.#end({ acknowledged: [], error });

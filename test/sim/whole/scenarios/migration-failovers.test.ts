@@ -6,6 +6,7 @@ import { Export, verifyConvergence } from "./support/atomic-migration.ts";
 import {
   expectWholeSlot,
   fillSlot,
+  follow,
   KEYS,
   moveKeys,
   moveSlot,
@@ -20,18 +21,6 @@ const FIVE_SHARDS: Layout = { replicas: [1, 1, 0, 0, 0] };
 const [FIRST_KEY, NEW_KEY] = [keyIn(SLOT, 0), keyIn(SLOT, "new")];
 /** Less than the time after which a master stops waiting for a replica. */
 const BRIEF_MS = 500;
-
-/** Sends a request and follows its redirects, like a cluster client. */
-async function follow(bed: Testbed, first: string, ...request: string[]): Promise<unknown> {
-  let reply = await bed.server(first).call(...request);
-  for (let hops = 0; hops < 3; hops++) {
-    const [, kind, host] = /^-(ASK|MOVED) \d+ (.*):/.exec(String(reply)) ?? [];
-    const server = bed.cluster.servers.find((each) => each.host === host);
-    if (server === undefined) break;
-    reply = (await server.connect().pipeline([[kind === "ASK" ? "ASKING" : "PING"], request]))[1]!;
-  }
-  return reply;
-}
 
 async function expectAllKeys(bed: Testbed, first: string): Promise<void> {
   for (let n = 0; n < KEYS; n++) expect(await follow(bed, first, "GET", keyIn(SLOT, n))).toBe(String(n));

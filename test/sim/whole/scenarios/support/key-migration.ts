@@ -57,3 +57,15 @@ export async function repairAndVerify(bed: Testbed): Promise<void> {
   await repairSlot(bed.cluster, SLOT);
   await expectWholeSlot(bed);
 }
+
+/** Sends a request and follows its redirects, like a cluster client. */
+export async function follow(bed: Testbed, first: string, ...request: string[]): Promise<unknown> {
+  let reply = await bed.server(first).call(...request);
+  for (let hops = 0; hops < 3; hops++) {
+    const [, kind, host] = /^-(ASK|MOVED) \d+ (.*):/.exec(String(reply)) ?? [];
+    const server = bed.cluster.servers.find((each) => each.host === host);
+    if (server === undefined) break;
+    reply = (await server.connect().pipeline([[kind === "ASK" ? "ASKING" : "PING"], request]))[1]!;
+  }
+  return reply;
+}
