@@ -5,6 +5,7 @@ import type { NodeId } from "../../bus/message.ts";
 import type { OwnMessage } from "../../bus/own-messages.ts";
 import {
   type ClusterNode,
+  hasFailed,
   isBarredFromFailover,
   isForeign,
   isMaster,
@@ -239,10 +240,25 @@ function nextList(step: StepContext): readonly Member[] | undefined {
     .filter(({ id }) => id !== myself.id && !(isResponsive(step, id) && mayList(state, nodes.get(id))))
     .toSorted((a, b) => Number(nodes.has(a.id)) - Number(nodes.has(b.id))) // forgotten nodes first
     .slice(0, Math.max(0, list.length - 1 - options.writeAcks));
-  return joining.length + leaving.length === 0
+  const staying = list.filter((member) => !leaving.includes(member));
+  // A replica that misses an export must not be elected. `cluster-write-acks` keeps the node listed, so its process is removed.
+  const isExporting = (step.keyspace.leavingSlots?.().size ?? 0) > 0 && hasOnlyFailedReplicas(state);
+  const outdated = isExporting
+    ? staying.filter(({ id, session }) => id !== myself.id && session !== NO_SESSION)
+    : [];
+  return joining.length + leaving.length + outdated.length === 0
     ? undefined
-    : list.filter((member) => !leaving.includes(member));
+    : staying.map((member) => (outdated.includes(member) ? { id: member.id, session: NO_SESSION } : member));
 }
+
+/** Returns true if `cluster-write-acks` requires replicas, and all of them have failed or left. */
+const hasOnlyFailedReplicas = (state: State): boolean =>
+  state.options.writeAcks > 0 && state.replicasOf(state.myself).every(hasFailed);
+
+/** Returns true if an export need not wait for the required replicas: all have failed, and none can be elected by itself. */
+export const mayExportWithoutReplicas = (state: State): boolean =>
+  hasOnlyFailedReplicas(state) &&
+  awaitedMembers(state)?.every(({ session }) => session === NO_SESSION) === true;
 
 /** Returns true if every node that could run for election has the current voter sets. */
 function mayChangeVoters({ state }: StepContext, sets: VoterSets["sets"]): boolean {

@@ -2,7 +2,7 @@
 // snapshot of the slots, followed by all their later changes.
 import { SLOT_COUNT } from "../../../../assembly/abi.ts";
 import { rangeWords, type SlotRange } from "../../../base/slot-bitmap.ts";
-import { hasFailed } from "../../../cluster/node.ts";
+import { mayExportWithoutReplicas } from "../../../cluster/failover/in-sync/list-changes.ts";
 import { transferStatusOf, checkCanExport } from "../../../cluster/requests/ownership-transfer.ts";
 import type { Refusal } from "../../../cluster/requests/request.ts";
 import type { Config } from "../../../config/config.ts";
@@ -200,10 +200,7 @@ export class SlotSource {
     const isCommitted = waiters.requestCommit();
     const proceed = (): void => this.#feed({ type: "announced" });
     // `cluster-write-acks` keeps failed replicas listed, and moving the slots away is a remedy for such a shard.
-    const { state } = this.cluster;
-    const hasOnlyFailedReplicas = (): boolean =>
-      state.options.writeAcks > 0 && state.replicasOf(state.myself).every(hasFailed);
-    const isDone = (): boolean => isCommitted() || hasOnlyFailedReplicas();
+    const isDone = (): boolean => isCommitted() || mayExportWithoutReplicas(this.cluster.state);
     if (isDone()) proceed();
     else this.#stopWaiting = waiters.watch(isDone, proceed);
   }

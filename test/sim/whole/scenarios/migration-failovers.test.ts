@@ -1,5 +1,6 @@
 // With default settings, a failover during either kind of slot migration loses no acknowledged write and hides no key.
 import { describe, expect } from "bun:test";
+import { hasFailed } from "../../../../src/cluster/node.ts";
 import { PORT } from "../connection.ts";
 import { cut } from "../steps.ts";
 import { Export, verifyConvergence } from "./support/atomic-migration.ts";
@@ -21,6 +22,8 @@ const FIVE_SHARDS: Layout = { replicas: [1, 1, 0, 0, 0] };
 const [FIRST_KEY, NEW_KEY] = [keyIn(SLOT, 0), keyIn(SLOT, "new")];
 /** Less than the time after which a master stops waiting for a replica. */
 const BRIEF_MS = 500;
+
+const slotCount = (bed: Testbed, name: string): number => bed.state(name).myself.slotCount;
 
 async function expectAllKeys(bed: Testbed, first: string): Promise<void> {
   for (let n = 0; n < KEYS; n++) expect(await follow(bed, first, "GET", keyIn(SLOT, n))).toBe(String(n));
@@ -254,6 +257,62 @@ describe("atomic", () => {
         expect(await follow(bed, "m2", "GET", NEW_KEY)).toBe("written");
       },
     );
+
+  const WITH_ACKS: Layout = { ...FIVE_SHARDS, directives: { "cluster-write-acks": 1 } };
+  const untilFailed = (bed: Testbed, name: string): Promise<void> =>
+    bed.until(() => hasFailed(bed.state("m0").nodes.get(bed.server(name).id)!), 20_000);
+
+  bedScenario("a required replica that has missed an export is not elected", WITH_ACKS, async (bed) => {
+    await fillSlot(bed);
+    const side = ["m0", "m1", "r1a"];
+    const majority = ["m2", "m3", "m4"].map((name) => bed.server(name));
+    const healMajority = cut(bed.sim, [bed.server("r0a")], majority);
+    for (const name of side) {
+      bed.cut(name, "r0a");
+      bed.cut("r0a", name);
+    }
+    await untilFailed(bed, "r0a");
+    const move = await Export.start(bed, "m0", "m1", [SLOT]);
+    await bed.until(() => move.job.phase === "transferring", 5000);
+    bed.partition(...side);
+    await bed.until(() => bed.claims("m1", SLOT), 5000);
+    await bed.must("m1", `SET ${NEW_KEY} written`);
+    healMajority();
+    await expectConvergence(bed);
+    expect(await follow(bed, "m2", "GET", NEW_KEY)).toBe("written");
+  });
+
+  bedScenario(
+    "a required replica can be elected once it has caught up with an export",
+    WITH_ACKS,
+    async (bed) => {
+      await fillSlot(bed);
+      bed.pause("r0a");
+      await untilFailed(bed, "r0a");
+      const move = await Export.start(bed, "m0", "m1", [SLOT]);
+      expect((await move.result()).phase).toBe("done");
+      const write = `SET ${keyIn(SLOT + 1, 0)} 1`;
+      expect(await bed.call("m0", write)).not.toBe("OK");
+      bed.resume("r0a");
+      await bed.sim.until("a write", async () => (await bed.call("m0", write)) === "OK");
+      await replace(bed, "m0", "r0a");
+      await expectAllKeys(bed, "m2");
+    },
+  );
+
+  bedScenario(
+    "a promoted replica exports all slots while its required predecessor is down",
+    WITH_ACKS,
+    async (bed) => {
+      await fillSlot(bed);
+      bed.kill("m0");
+      await bed.until(() => bed.isMaster("r0a"), 20_000);
+      await bed.sim.sleep(5000);
+      await bed.must("r0a", `CLUSTER MIGRATESLOTS SLOTSRANGE 0 ${slotCount(bed, "r0a") - 1} NODE $m1`);
+      await bed.until(() => bed.ownerOf(SLOT) === "m1", 5000);
+      await expectAllKeys(bed, "m2");
+    },
+  );
 
   bedScenario(
     "the source keeps the keys if the target's replica is elected without the slot",
