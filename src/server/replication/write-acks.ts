@@ -2,7 +2,7 @@
 // reveal. The condition applies to a client from its first key access on, so monitoring clients never wait.
 // cluster/failover/in-sync/ decides on the list, from the progress that this class reports.
 import type { NodeId } from "../../cluster/bus/message.ts";
-import { membersToCommitOn, mayList } from "../../cluster/failover/in-sync/list-changes.ts";
+import { membersToCommitOn, mayList, servesKeys } from "../../cluster/failover/in-sync/list-changes.ts";
 import { lists, ownRecord } from "../../cluster/failover/in-sync/records.ts";
 import type { ClusterState } from "../../cluster/state.ts";
 import type { Member, ReplicaProgress } from "../../cluster/state/in-sync.ts";
@@ -61,6 +61,8 @@ export class WriteAcks implements ReplyCondition {
   #awaited: readonly Member[] | undefined = [];
   /** The end of the control record with which this master has begun its epoch. */
   #epochEnd = 0;
+  /** The end of the stream when this master stopped serving keys. Infinity while it serves keys. */
+  #keysEnd = Infinity;
   /** The progress that the cluster state machine has last been notified of. */
   #reported = "";
   #refreshedAtMs = 0;
@@ -223,6 +225,7 @@ export class WriteAcks implements ReplyCondition {
     if (view.options.isAsync !== true) this.parts.clients.setAckCondition(this);
     const hasEpoch = this.#beginEpoch(view);
     this.#updateLinks(view);
+    this.#abandonUnownedWrites(view);
     const listed = hasEpoch ? membersToCommitOn(view) : undefined;
     const joined = [...this.#links].flatMap(([id, { pace, session }]) =>
       pace.isAwaited ? [{ id, session }] : [],
@@ -237,6 +240,18 @@ export class WriteAcks implements ReplyCondition {
     if (progress === this.#reported) return;
     this.#reported = progress;
     cluster.reportReplication();
+  }
+
+  /**
+   * A master without keys does not wait for a node that it is removing (see `membersToCommitOn`). That node may have
+   * been elected and have passed the slots on, so the replies from before the loss of the slots must not be sent.
+   */
+  #abandonUnownedWrites(view: Readonly<ClusterState>): void {
+    this.#keysEnd = servesKeys(view) ? Infinity : Math.min(this.#keysEnd, this.parts.backlog.end);
+    const skipsNode = !servesKeys(view) && (view.term?.removing.length ?? 0) > 0;
+    if (!skipsNode || this.#committed.value >= this.#keysEnd) return;
+    this.#keysEnd = 0;
+    this.#abandon("the new owner of the slots may lack the data that this client wrote or read");
   }
 
   /** Marks the start of a new epoch in the stream and in the AOF. Returns false if that must wait. */
@@ -329,6 +344,7 @@ export class WriteAcks implements ReplyCondition {
 
   /** Releases the replies whose data the new owners have committed. The replicas are about to leave this master. */
   onExportedAll(): void {
+    this.#keysEnd = 0;
     this.#replies.releaseAll();
   }
 

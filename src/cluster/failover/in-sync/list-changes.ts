@@ -52,10 +52,13 @@ export const awaitedNodes = (state: State): readonly NodeId[] | undefined =>
  * so it gets no quorum, and must still redirect its clients.
  */
 export function membersToCommitOn(state: State): readonly Member[] | undefined {
-  const { myself, slots, term } = state;
-  const servesKeys = myself.slotCount > 0 || slots.importing.size > 0;
-  return awaitedMembers(state)?.filter((member) => servesKeys || !term!.removing.includes(member));
+  return awaitedMembers(state)?.filter(
+    (member) => servesKeys(state) || !state.term!.removing.includes(member),
+  );
 }
+
+export const servesKeys = ({ myself, slots }: State): boolean =>
+  myself.slotCount > 0 || slots.importing.size > 0;
 
 /** Returns true if writes should wait for this replica. One that may not be elected is not waited for. */
 export function mayList(state: State, node: ClusterNode | undefined): boolean {

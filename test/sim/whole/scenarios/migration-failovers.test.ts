@@ -1,7 +1,7 @@
 // With default settings, a failover during either kind of slot migration loses no acknowledged write and hides no key.
 import { describe, expect } from "bun:test";
 import { hasFailed } from "../../../../src/cluster/node.ts";
-import { PORT } from "../connection.ts";
+import { NO_REPLY, PORT } from "../connection.ts";
 import { cut } from "../steps.ts";
 import { Export, verifyConvergence } from "./support/atomic-migration.ts";
 import {
@@ -311,6 +311,31 @@ describe("atomic", () => {
       await bed.must("r0a", `CLUSTER MIGRATESLOTS SLOTSRANGE 0 ${slotCount(bed, "r0a") - 1} NODE $m1`);
       await bed.until(() => bed.ownerOf(SLOT) === "m1", 5000);
       await expectAllKeys(bed, "m2");
+    },
+  );
+
+  bedScenario(
+    "a replaced master acknowledges nothing when it learns that another shard has its slots",
+    {
+      ...FIVE_SHARDS,
+      directives: { "cluster-allow-replica-migration": "no", "cluster-node-timeout": 15_000 },
+    },
+    async (bed) => {
+      await bed.must("m0", `SET ${NEW_KEY} written`);
+      const others = bed.names.filter((name) => name !== "m0");
+      for (const name of others) bed.cut("m0", name);
+      for (const name of others) if (name !== "m1") bed.cut(name, "m0");
+      await bed.sim.sleep(100);
+      const reply = bed.server("m0").connect().call("DEL", NEW_KEY);
+      await bed.sim.sleep(1500);
+      await bed.must("r0a", "CLUSTER FAILOVER FORCE");
+      await bed.until(() => bed.isMaster("r0a"), 5000);
+      await bed.sim.sleep(500);
+      await bed.must("r0a", `CLUSTER MIGRATESLOTS SLOTSRANGE 0 ${slotCount(bed, "r0a") - 1} NODE $m1`);
+      await bed.until(() => slotCount(bed, "m0") === 0, 20_000);
+      await bed.sim.sleep(2000);
+      bed.heal();
+      expect(await reply).toBe(NO_REPLY);
     },
   );
 
