@@ -277,7 +277,8 @@ function handleSlotLoss(step: StepContext, loss: Loss): void {
   ]);
   const mustStay =
     kept.size > 0 || (isUpToDate && hasImportedKeys(step)) || (isLast && masterReopens(step, lost, claimant));
-  if (isLast && isMigration && state.status.kind === "serving") step.do({ type: "exportedLastSlot" });
+  const hasExportedAll = isLast && isMigration && state.slots.importing.size === 0;
+  if (hasExportedAll && state.status.kind === "serving") step.do({ type: "exportedLastSlot" });
   if (isLast && !mustStay) {
     if (isBeingReplaced(state)) rejoinShard(step);
     else if (state.options.allowReplicaMigration || isWholeClaim) {

@@ -201,6 +201,25 @@ describe("atomic", () => {
     },
   );
 
+  bedScenario(
+    "a source that exports its last slot still replicates the keys that it imports",
+    LAYOUT,
+    async (bed) => {
+      const slot = 6000;
+      await bed.must("m0", "CLUSTER MIGRATESLOTS SLOTSRANGE 0 5460 NODE $m2");
+      await bed.must("m0", `CLUSTER SETSLOT ${slot} IMPORTING $m1`);
+      await bed.until(() => bed.state("m2").reservations.size > 0, 5000);
+      const replies = await expectToWaitFor(bed, "r0a", () =>
+        bed
+          .server("m0")
+          .connect()
+          .pipeline([["ASKING"], ["SET", keyIn(slot, 0), "written"]]),
+      );
+      expect(replies).toEqual(["OK", "OK"]);
+      expect(slotCount(bed, "m0")).toBe(0);
+    },
+  );
+
   /** Starts the migration, and cuts these nodes off just before the target takes the slot. */
   async function isolateDuringTransfer(bed: Testbed, ...side: string[]): Promise<void> {
     await fillSlot(bed);
