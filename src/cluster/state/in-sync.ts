@@ -83,6 +83,7 @@ export interface Term {
   /** True once that many replicas have been in sync. */
   readonly hadEnough: boolean;
   readonly resignedAtMs: number;
+  readonly resignationCount: number;
 }
 
 /** A node's reply to a recovering master. */

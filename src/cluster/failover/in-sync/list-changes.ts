@@ -158,6 +158,7 @@ function newTerm(step: StepContext, needsQuorum: boolean): Term {
     shortSinceMs: undefined,
     hadEnough: false,
     resignedAtMs: -Infinity,
+    resignationCount: 0,
   };
 }
 

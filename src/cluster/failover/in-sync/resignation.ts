@@ -28,20 +28,25 @@ export function resignIfUnable(step: StepContext): boolean {
   const listed = replicas.filter(({ id }) => lists(ownRecord(state), id));
   // If no replica has ever connected, the cause may be a setting that would stop each successor too.
   const successors = isCutOff ? listed.filter((node) => term.hadEnough || !isReachable(node)) : [];
-  if (replication.isDiskFailing === true) successors.push(...listed.filter(isInSync));
+  // A hung disk silences the stream, so the replicas disconnect.
+  if (replication.isDiskFailing === true)
+    successors.push(...listed.filter((node) => isInSync(node) || isReachable(node)));
   if (successors.length === 0 || myself.slotCount === 0) return false;
   if (nowMs - term.resignedAtMs < ASK_EVERY_MS) return true;
 
   const cause =
     replication.isDiskFailing === true ? "its disk fails or hangs" : "it reaches too few replicas";
-  if (term.resignedAtMs === -Infinity)
+  if (term.resignationCount === 0)
     step.log(
       "warning",
       `This master cannot commit writes, because ${cause}. Yielding to an in-sync replica.`,
     );
-  state.term = { ...term, resignedAtMs: nowMs };
-  const successor = successors.find((node) => node.release === "current" && isReachable(node));
-  if (successor === undefined) declareFailure(step);
-  else step.sendTo(successor, { type: "takeOver" });
+  state.term = { ...term, resignedAtMs: nowMs, resignationCount: term.resignationCount + 1 };
+  // The replicas are asked in turn, because one may have restarted, or have a failing disk too.
+  const canBeAsked = (node: ClusterNode): boolean => node.release === "current" && isReachable(node);
+  successors.sort((a, b) => Number(canBeAsked(b)) - Number(canBeAsked(a)));
+  const successor = successors[term.resignationCount % successors.length]!;
+  if (canBeAsked(successor)) step.sendTo(successor, { type: "takeOver" });
+  else declareFailure(step);
   return true;
 }
