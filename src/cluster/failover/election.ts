@@ -26,6 +26,7 @@ import {
   canStillWin,
   backoffMs,
   distinctEpoch,
+  reachesMajority,
 } from "./majority.ts";
 import { endManual, hasAllData, mayElectManually } from "./manual-failover.ts";
 import { hasRecentData } from "./validity.ts";
@@ -183,12 +184,14 @@ function startDelay({ state, nowMs }: StepContext, master: ClusterNode): void {
 }
 
 function requestVotesWhenDue(step: StepContext, master: ClusterNode, sinceMs: number, manual: boolean): void {
-  if (votersOf(step).length < votesNeeded(step)) return; // too few reachable voters to win
+  if (!reachesMajority(step)) return;
   if (manual || step.nowMs - sinceMs >= electionDelayMs(step, master)) requestVotes(step, master);
 }
 
 function requestVotes(step: StepContext, master: ClusterNode): void {
   const { state, nowMs } = step;
+  // A candidate that cannot win would still take the votes that a sibling needs.
+  if (!reachesMajority(step)) return startDelay(step, master);
   step.beginDurableChange();
   const isRetry = state.election.phase === "voting";
   state.currentEpoch = isRetry && isPlanned(step, master) ? distinctEpoch(step) : state.currentEpoch + 1;

@@ -43,6 +43,13 @@ export function votersOf({ state }: StepContext): ClusterNode[] {
   return state.peers().filter((node) => isVoter(node) && node.linkUp);
 }
 
+/** Returns true if a majority of the voters answers this node's pings. A link can be up although it carries nothing. */
+export function reachesMajority(step: StepContext): boolean {
+  const answers = ({ pingSentAtMs }: ClusterNode): boolean =>
+    pingSentAtMs === 0 || step.nowMs - pingSentAtMs <= step.state.options.nodeTimeoutMs;
+  return votersOf(step).filter(answers).length >= votesNeeded(step);
+}
+
 export const canStillWin = (step: StepContext, denials: ReadonlySet<NodeId>): boolean =>
   votersOf(step).filter(({ id }) => !denials.has(id)).length + (isVoter(step.state.myself) ? 1 : 0) >=
   votesNeeded(step);
