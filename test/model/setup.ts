@@ -22,6 +22,7 @@ export type Check =
   | "consent includes the nodes being removed"
   // rules/voters.ts
   | "joint voter sets"
+  | "inherited joint sets need both quorums"
   | "unanimity for a voter change"
   | "unanimity includes the nodes being removed"
   | "confirmed epoch for a voter change"

@@ -47,6 +47,7 @@ const BOUNDS: Readonly<Record<Check, Bounds>> = {
   "consent needs a confirmed epoch": ELECTIONS,
   "consent includes the nodes being removed": ELECTIONS,
   "joint voter sets": NEW_VOTERS,
+  "inherited joint sets need both quorums": NEW_VOTERS,
   "unanimity for a voter change": NEW_VOTERS,
   "unanimity includes the nodes being removed": NEW_VOTERS,
   "confirmed epoch for a voter change": NEW_VOTERS,

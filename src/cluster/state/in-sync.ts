@@ -69,6 +69,8 @@ export interface Term {
   readonly isConfirmed: boolean;
   /** The processes that the record leaves out, but that writes wait for until a quorum has acknowledged it. */
   readonly removing: readonly Member[];
+  /** True once this master has changed the voter sets. Every candidate then has the first set, so its majority decides a record. */
+  readonly hasChangedVoters: boolean;
   /** Set while the record needs a quorum. */
   readonly pendingSinceMs: number | undefined;
   /** The nodes that have acknowledged the record. The value is true if the node has its voter sets too. */

@@ -50,11 +50,19 @@ function consentersOf(setup: Setup, { record }: ModelNode, role: Serving): NodeS
   return record.list | (setup.without === "consent includes the nodes being removed" ? 0 : role.leaving);
 }
 
+/** A master that has itself begun a change knows that every candidate has the old set, and needs no other. */
+function decidersOf(setup: Setup, { record, voters }: ModelNode): Voters {
+  const isOwnStep = voters.stamp > rankOf({ ...record, version: 0 });
+  const isOldEnough = isOwnStep || setup.without === "inherited joint sets need both quorums";
+  return isOldEnough ? { ...voters, next: voters.old } : voters;
+}
+
 /** The master sends its record to the voters and the listed nodes. A refusal changes nothing that `learnRecord` cannot. */
 export function askQuorum(setup: Setup, state: State, index: NodeIndex, role: Serving, emit: EmitStep): void {
   if (role.isConfirmed && role.leaving === 0) return;
   const master = state.nodes[index]!;
-  const { record, voters } = master;
+  const { record } = master;
+  const voters = decidersOf(setup, master);
   const consenters = consentersOf(setup, master, role);
   for (const group of receiversOf(setup, voters, role.voterAcks, consenters)) {
     if (!membersOf(group).every((voter) => acknowledges(setup, state.nodes[voter]!, record))) continue;

@@ -150,6 +150,7 @@ function newTerm(step: StepContext, needsQuorum: boolean): Term {
     attaching: others.map(({ id }) => id),
     isConfirmed: !needsQuorum,
     removing: [],
+    hasChangedVoters: false,
     pendingSinceMs: needsQuorum ? nowMs : undefined,
     acks: new Map([[state.myself.id, true]]),
     sentAtMs: -Infinity,
@@ -299,6 +300,7 @@ function writeNextRecord(step: StepContext): boolean {
     acks: new Map([[state.myself.id, true]]),
     sentAtMs: -Infinity,
     removing: [...term.removing, ...removed],
+    hasChangedVoters: term.hasChangedVoters || newSets !== undefined,
     pendingSinceMs: term.pendingSinceMs ?? (removed.length > 0 ? nowMs : undefined),
     uninformed: new Set([...term.uninformed, ...newcomers]),
   });
@@ -318,7 +320,8 @@ function logListChange(step: StepContext, before: ShardRecord, after: ShardRecor
  */
 function isDecided(state: ClusterState): boolean {
   const isAcked = (id: NodeId): boolean => state.term!.acks.has(id);
-  return hasQuorum(ownShard(state)!.voters!.sets, isAcked) || awaitedNodes(state)?.every(isAcked) === true;
+  const sets = ownShard(state)!.voters!.sets.slice(0, state.term!.hasChangedVoters ? 1 : 2);
+  return hasQuorum(sets, isAcked) || awaitedNodes(state)?.every(isAcked) === true;
 }
 
 /** Ends the wait for the removed nodes once the record is decided. */
