@@ -4,6 +4,7 @@ import { pickSeed } from "../../../support/random.ts";
 import { repetitions } from "../../../support/repetitions.ts";
 import { TEST_TIMEOUT_MS } from "../../../support/timeouts.ts";
 import type { Job } from "./jobs.ts";
+import { parseOptions } from "./options.ts";
 import { type Part, planParts } from "./plan.ts";
 import { runJob } from "./run-job.ts";
 
@@ -58,6 +59,21 @@ test(
       );
     expect(logs[0]!.some((line) => line.includes("* fault: kill of"))).toBe(true);
     expect(logs[1]).toEqual(logs[0]!);
+  },
+  TEST_TIMEOUT_MS,
+);
+
+// Without a rule for each of these sequences, the shard stays down.
+test.each([
+  ["hang:n1,old:n2", 1846393242],
+  ["hang:n2,hang:n1", 1846393242],
+  ["sever:n2-n6,freeze:n1", 1846393242],
+  ["cut:n2,grow,shrink,add,power:n2,sever:n1-n6", 1846393263],
+])(
+  "a shard of three nodes makes progress after %s",
+  (sequence, ownSeed) => {
+    const { single } = parseOptions(`--seed ${ownSeed} --size 3 --sequence ${sequence}`.split(" "));
+    expect(runJob(single!).failure).toBeUndefined();
   },
   TEST_TIMEOUT_MS,
 );
