@@ -22,6 +22,7 @@ export async function finish(judged: JudgedCluster): Promise<void> {
   for (const server of survivors.filter(isBarred)) await bar(server, "no");
   await removeLostNodes(judged);
   await untilSolved(sim, RECOVERY_MS, async () => {
+    for (const server of survivors) server.start(); // a SHUTDOWN may have waited for the faults to end
     await repeatForgetting(judged);
     // Reading the nodes' state is much cheaper than asking them, so RESP only confirms the result.
     return judged.convergenceProblem() ?? (await cluster.healthProblem());
