@@ -44,7 +44,7 @@ export async function surveyCluster(cluster: LiveCluster, ui: OperatorUi): Promi
 
 /**
  * Throws an OperatorError if a key-by-key migration was interrupted. For operations that do not finish it with
- * `SlotMoves`: a failover would hide the keys that have already moved.
+ * `SlotMoves`: a failover of a Redis node would hide the keys that have already moved.
  */
 export function requireNoOpenSlots({ unfinished: [move], nameOf }: SlotSurvey): void {
   if (move === undefined) return;

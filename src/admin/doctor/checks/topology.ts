@@ -104,11 +104,11 @@ function* checkSlots({ nodes, redisCli }: DoctorSurvey): Iterable<Draft> {
   yield {
     id: "slots-open",
     severity: "warning",
-    message: `${subject(open, "slot", "is", "are")} migrating or importing: ${rangesText(rangesOf(open))}. A failover now would hide the keys that have moved.`,
+    message: `${subject(open, "slot", "is", "are")} migrating or importing: ${rangesText(rangesOf(open))}.`,
     remedy:
       fix === undefined
         ? 'Start the missing nodes, which may have the keys that have moved, and run slotmesh doctor again. If a node cannot return, see "Recovering an interrupted migration".'
-        : `Wait if a migration is running. Otherwise finish it with: ${fix}`,
+        : `Wait if a migration is running. Otherwise finish it with: slotmesh rebalance ${nodes[0]!.address}`,
     nodes: migrating,
   };
 }

@@ -93,7 +93,7 @@ scenario("the target of an open slot is down: start it before the slot is closed
   expect(await failureOf(removal)).toContain("see slotmesh doctor");
   await start(sim, target);
   await cluster.untilHealthy();
-  expect(await remedyOf(entry, "slots-open")).toContain("--cluster fix");
+  expect(await remedyOf(entry, "slots-open")).toContain("slotmesh rebalance");
   await rebalance(await live(entry), OPTIONS, new RecordingUi());
   await verify(cluster);
 });
