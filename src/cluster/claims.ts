@@ -159,9 +159,10 @@ export function applyClaim(
   const isOwnShard = isReplica(myself) && (claimant === myShardMaster || isPromotedReplica);
   const isFirstOfOwnMaster = claimant === myShardMaster && claimant.slotCount === 0;
   // A source deletes its keys when it lets go, and a replica of the target could still be elected without the slots.
+  // A replaced target may have restarted without the keys.
   const mayTransfer =
     slots.leaving.size === 0 ||
-    (!state.replacedTargets.has(claimant.id) && (isCommitted || state.replicasOf(claimant).length === 0));
+    (state.successorOf(claimant) === undefined && (isCommitted || state.replicasOf(claimant).length === 0));
   const withKeys: number[] = [];
   const transferred: number[] = [];
   const takenBack: number[] = [];
@@ -173,7 +174,7 @@ export function applyClaim(
     if (isImported && !replacesOwner(step, slot, claimed)) return;
     if (slots.leaving.get(slot) === claimant.id && !mayTransfer) return;
     const owner = slots.owner(slot);
-    const isExpected = slots.leaving.get(slot) === claimant.id && state.isUnclaimed(slot);
+    const isExpected = state.isUnclaimed(slot) && mayOwnLeavingSlot(state, slot, claimant, configEpoch);
     // A promoted replica wins against its old master even if their configEpochs are equal. They can be equal
     // if the old master raised its configEpoch without a vote and failed before announcing that. The replica
     // then wins its election with the same number.
@@ -225,11 +226,21 @@ export function applyClaim(
   });
 }
 
+/** Returns true if the claim decides the transfer of a leaving slot, although this node's configEpoch may be greater. */
+function mayOwnLeavingSlot(state: ClusterState, slot: number, claimant: ClusterNode, epoch: number): boolean {
+  const shardId = state.shardIdOf(claimant);
+  const target = state.nodes.get(state.slots.leaving.get(slot)!);
+  const isSuccessor =
+    target !== undefined && state.shardIdOf(target) === shardId && epoch > target.configEpoch;
+  // Under Redis's rules, a replaced master forms a new shard with the slots that its successor has frozen.
+  const hasSplitOff = claimant.id === state.term?.predecessor && shardId !== state.shardIdOf(state.myself);
+  return claimant === target || isSuccessor || hasSplitOff;
+}
+
 /** Call when a master has lost its last slot. If a failover is the cause, this node's migrations to that master follow it. */
 function noteReplacedTarget(state: ClusterState, former: ClusterNode, claimant: ClusterNode): void {
-  const { leaving, migrating } = state.slots;
+  const { migrating } = state.slots;
   if (state.shardIdOf(former) !== state.shardIdOf(claimant)) return;
-  if ([...leaving].some(([, id]) => id === former.id)) state.replacedTargets.add(former.id);
   for (const [slot, id] of migrating) if (id === former.id) migrating.set(slot, claimant.id);
 }
 

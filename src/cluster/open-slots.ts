@@ -51,11 +51,8 @@ export function freezeLeavingSlots({ keyspace, state }: StepContext): void {
     if (slots.owner(slot) === myself && state.nodes.has(target)) slots.leaving.set(slot, target);
 }
 
-/** Returns the current master of a node's shard. A replaced master appears as a master without slots until it returns. */
+/** Returns the current master of a node's shard. */
 function shardMasterOf(state: ClusterState, id: NodeId): ClusterNode | undefined {
   const node = state.nodes.get(id);
-  if (node === undefined || node.slotCount > 0) return node;
-  const shardId = state.shardIdOf(node);
-  const successor = state.peers().find((peer) => peer.slotCount > 0 && state.shardIdOf(peer) === shardId);
-  return successor ?? state.shardMasterOf(node);
+  return node && (state.successorOf(node) ?? state.shardMasterOf(node));
 }

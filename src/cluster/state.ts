@@ -163,11 +163,6 @@ export class PersistedState {
    * requests/ownership-transfer.ts).
    */
   transferEpoch = Infinity;
-  /**
-   * Migration targets that were replaced during an ownership transfer. Such a target may restart without the
-   * imported keys, so this node ignores its claim and takes the slots back.
-   */
-  readonly replacedTargets = new Set<NodeId>();
   election: Election = { phase: "idle" };
   manual: ManualFailover = { phase: "idle" };
   /** The in-sync protocol (failover/in-sync/records.ts): what this node has saved about each shard, by shard ID. */
@@ -250,7 +245,6 @@ export class ClusterState extends PersistedState {
     this.nodes.delete(node.id);
     this.replacedBy.delete(node.id);
     this.postponedDemotions.delete(node.id);
-    this.replacedTargets.delete(node.id);
     for (const { record } of this.shards.values()) {
       const ids = [record.master, ...record.list.map(({ id }) => id)];
       if (ids.includes(node.id) && !ids.some((id) => this.nodes.has(id))) this.shards.delete(record.shardId);
@@ -280,6 +274,13 @@ export class ClusterState extends PersistedState {
    */
   isUnclaimed(slot: number): boolean {
     return this.slots.leaving.has(slot) && this.myself.configEpoch >= this.transferEpoch;
+  }
+
+  /** Returns the master that has this node's slots after a failover. A replaced master appears as one without slots until it returns. */
+  successorOf(node: ClusterNode): ClusterNode | undefined {
+    if (node.slotCount > 0) return undefined;
+    const shardId = this.shardIdOf(node);
+    return this.peers().find((peer) => peer.slotCount > 0 && this.shardIdOf(peer) === shardId);
   }
 
   /** Returns the master of a replica, if it is known. */

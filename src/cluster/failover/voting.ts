@@ -12,6 +12,7 @@ import type { Header, NodeId } from "../bus/message.ts";
 import { correctStaleEpoch } from "../claims.ts";
 import {
   hasFailed,
+  isForeign,
   isMaster,
   type ClusterNode,
   type PreferredCandidate,
@@ -217,6 +218,12 @@ export function denyIfEpochSpent(step: StepContext, sender: ClusterNode, { curre
     step.sendTo(sender, { type: "deny", epoch: currentEpoch });
 }
 
+/** Returns true if the owner has won an epoch of the candidate's shard and stalled, so that the shard ignores its claim. */
+function isDeposed(state: ClusterState, owner: ClusterNode, { master }: Header): boolean {
+  const record = state.shards.get(state.shardIdOf(owner))?.record;
+  return record?.isBinding === true && record.master === master && owner.id !== master && !isForeign(owner);
+}
+
 /**
  * Returns the reason why this master cannot vote in the header's epoch, or undefined if it can. These checks
  * apply both to failover elections and to a migration target's request for a new epoch.
@@ -242,7 +249,7 @@ export function reasonNotToVote(
   forEachSlot(header.slots, (slot) => {
     const owner = state.slots.owner(slot);
     if (owner === undefined || owner.configEpoch <= header.configEpoch) return true;
-    if (state.slots.isDisowned(slot)) return true;
+    if (state.slots.isDisowned(slot) || isDeposed(state, owner, header)) return true;
     refusal = `slot ${slot} epoch (${owner.configEpoch}) > reqEpoch (${header.configEpoch})`;
     return false;
   });

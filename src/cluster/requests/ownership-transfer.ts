@@ -28,7 +28,7 @@ import { maxAcceptedEpoch } from "../packet-validation.ts";
 import { type ClusterState, isFailingOver } from "../state.ts";
 import type { StepContext } from "../step-context.ts";
 import { OK, refuse, truncateAtNul, type Answer, type ClusterRequest, type Refusal } from "./request.ts";
-import { isReserved, reserveEpoch, useEpoch } from "./reservations.ts";
+import { isPredecessor, isReserved, reserveEpoch, useEpoch } from "./reservations.ts";
 
 type Request<T extends ClusterRequest["type"]> = ClusterRequest & { readonly type: T };
 
@@ -90,7 +90,6 @@ export function freezeSlots(step: StepContext, { slots, node, epoch }: Request<"
     state.currentEpoch = Math.max(state.currentEpoch, epoch);
     state.transferEpoch = Math.min(state.transferEpoch, epoch);
   }
-  state.replacedTargets.delete(node);
   for (const slot of slots) state.slots.leaving.set(slot, node);
   step.saveNow(); // the source must not serve the slots after a crash or a power failure either
   step.markTopologyChanged();
@@ -192,14 +191,12 @@ export function outcomeOf(
   const { myself, slots } = state;
   const owners = new Set(moved.map((slot) => slots.owner(slot)));
   if (owners.size === 1 && owners.has(myself)) return `TAKEN ${myself.configEpoch}`;
-  // A promoted replica does not claim the frozen slots, so they still appear to belong to its predecessor.
   const asker = state.nodes.get(source);
-  const isPredecessor = (owner: ClusterNode): boolean =>
-    asker !== undefined &&
-    state.shardIdOf(owner) === state.shardIdOf(asker) &&
-    owner.configEpoch < asker.configEpoch;
   const isStillAtSource = [...owners].some(
-    (owner) => owner === undefined || owner.id === source || isPredecessor(owner),
+    (owner) =>
+      owner === undefined ||
+      owner.id === source ||
+      (asker !== undefined && isPredecessor(state, owner, asker)),
   );
   return isStillAtSource ? "NEVER" : undefined;
 }
@@ -222,17 +219,18 @@ export type TransferStatus =
   | "notOwner";
 
 export function transferStatusOf(
-  { nodes, slots, myself, isCurrent, replacedTargets }: Readonly<ClusterState>,
+  state: Readonly<ClusterState>,
   moved: readonly number[],
   id: NodeId,
 ): TransferStatus {
+  const { nodes, slots, myself, isCurrent } = state;
   const target = nodes.get(id);
   if (!moved.some((slot) => slots.leaving.has(slot))) {
     const owner = slots.owner(moved[0] ?? 0);
     if (owner === target || (isMaster(myself) && owner !== myself)) return "given";
     return "notOwner";
   }
-  if (replacedTargets.has(id) && isCurrent) return "replaced";
-  if (target !== undefined) return hasFailed(target) ? "targetFailed" : "open";
-  return isCurrent ? "abandoned" : "unknown";
+  if (target === undefined) return isCurrent ? "abandoned" : "unknown";
+  if (isCurrent && state.successorOf(target) !== undefined) return "replaced";
+  return hasFailed(target) ? "targetFailed" : "open";
 }

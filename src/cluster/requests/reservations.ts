@@ -220,12 +220,17 @@ function reasonToRefuse(
   let refusal: string | undefined;
   forEachSlot(request.slots, (slot) => {
     const owner = state.slots.owner(slot);
-    if (owner === undefined || owner === sender || owner === from) return true;
+    if (owner === undefined || owner === sender || owner === from || isPredecessor(state, owner, sender))
+      return true;
     refusal = `slot ${slot} is owned by ${owner.id}`;
     return false;
   });
   return refusal;
 }
+
+/** A promoted replica does not claim the slots that were leaving, so they still appear to belong to its predecessor. */
+export const isPredecessor = (state: Readonly<ClusterState>, owner: ClusterNode, of: ClusterNode): boolean =>
+  state.shardIdOf(owner) === state.shardIdOf(of) && owner.configEpoch < of.configEpoch;
 
 /**
  * Returns true if this node recently voted for a replica of the given master and has not yet seen that

@@ -101,8 +101,8 @@ export type MasterStatus =
   | {
       readonly kind: "recovering";
       readonly sinceMs: number;
-      /** True if a node of this master's own list has replaced it, and therefore knows every committed slot migration. */
-      readonly isSuccessorListed: boolean;
+      /** True if the node that has replaced this master was in its list or had later data, and therefore knows of its slot migrations. */
+      readonly isSuccessorInformed: boolean;
       readonly replies: Map<NodeId, NodeStatus>;
       askedAtMs: number;
       /** The nodes without which the comparison cannot end. */
@@ -123,10 +123,10 @@ export type MasterStatus =
 
 export const SERVING: MasterStatus = { kind: "serving" };
 
-export const recovering = (sinceMs: number, isSuccessorListed = false): MasterStatus => ({
+export const recovering = (sinceMs: number, isSuccessorInformed = false): MasterStatus => ({
   kind: "recovering",
   sinceMs,
-  isSuccessorListed,
+  isSuccessorInformed,
   replies: new Map(),
   askedAtMs: -Infinity,
   waitingFor: [],

@@ -101,15 +101,15 @@ function onOwnRecordReplaced(
   // The claim follows the record, and paused clients are then redirected without an error.
   if (state.status.kind === "yielding" && state.status.to === record.master) return;
   endManual(step);
-  const wasListed =
+  const wasInformed =
     state.status.kind === "recovering" &&
-    state.status.isSuccessorListed &&
-    previous?.master === record.master;
+    (state.status.successor === record.master ||
+      (state.status.isSuccessorInformed && previous?.master === record.master));
   const isListed =
     previous?.master === state.myself.id &&
     previous.isBinding &&
     (wasLeaving || lists(previous, record.master));
-  state.status = recovering(step.nowMs, wasListed || isListed);
+  state.status = recovering(step.nowMs, wasInformed || isListed);
   step.markTopologyChanged();
 }
 

@@ -138,7 +138,7 @@ function sendShard(step: StepContext, node: ClusterNode, shardId: string): void 
 }
 
 /**
- * Handles a replaced master that its successor's claim has not made a replica. A listed successor lacks a slot only in
+ * Handles a replaced master that its successor's claim has not made a replica. An informed successor lacks a slot only in
  * the middle of a migration, whose outcome that successor decides. After any other failover, the master forms a new
  * shard with the slots that it has left, unless it has restarted without their data.
  */
@@ -150,7 +150,8 @@ function leaveTakenShard(step: StepContext, status: Recovering): void {
   const { slotCount } = state.myself;
   if (successor.slotCount === 0 && slotCount > 0) return;
   const hasNoData = step.keyspace.dataPosition?.()?.offset === 0 && step.keyspace.isEmpty();
-  if (status.isSuccessorListed || slotCount === 0 || hasNoData) return becomeReplicaOf(step, successor, true);
+  if (status.isSuccessorInformed || slotCount === 0 || hasNoData)
+    return becomeReplicaOf(step, successor, true);
   state.leaveShardId();
   step.saveNow();
   step.markTopologyChanged();
@@ -231,7 +232,8 @@ function isWorthWaitingFor(step: StepContext, status: Recovering, node: ClusterN
   // A master without slots is a predecessor that has yet to learn of its replacement.
   if (isBarredFromFailover(node) || isVoter(node)) return false;
   // This master's AOF has lost writes from the time when the replica may have been listed.
-  if (record !== undefined && isAhead(record.floor, own) && keyspace.isDurable?.() === true) return true;
+  if (record?.isBinding === true && isAhead(record.floor, own) && keyspace.isDurable?.() === true)
+    return true;
   const waitedMs = nowMs - status.sinceMs;
   // A test that has paused or partitioned a replica relies on the master serving after the delay of ../../health.ts.
   if (state.options.isTemporary === true && node.replicationOffsetAtMs === 0) return false;

@@ -210,6 +210,21 @@ bedScenario("a master whose fsync hangs yields to its replica", layout(1), async
 });
 
 describe("a master with a damaged disk", () => {
+  const ASYNC = layout(1, { "async-replication": "yes" });
+
+  bedScenario("waits for no dead replica under asynchronous replication", ASYNC, async (bed) => {
+    const writer = await SetWriter.start(bed);
+    await bed.sim.sleep(500);
+    writer.stop();
+    await bed.must("r0a", "CLUSTER FAILOVER");
+    await bed.until(() => bed.masterOf("m0") === "r0a", LONG_MS);
+    bed.kill("m0", "r0a");
+    truncateAof(bed, "r0a");
+    bed.restart("r0a");
+    await bed.sim.sleep(LONG_MS);
+    expect(await bed.call("r0a", `SET ${keyIn(0, "new")} 1`)).toBe("OK");
+  });
+
   bedScenario("waits for the other listed nodes if all have crashed", layout(2), async (bed) => {
     const writer = await SetWriter.start(bed);
     bed.kill("m0", "r0a", "r0b");

@@ -400,6 +400,34 @@ describe("atomic", () => {
   );
 
   bedScenario(
+    "the source's replica takes the slot back from the target's replica",
+    FIVE_SHARDS,
+    async (bed) => {
+      await fillSlot(bed);
+      const move = await Export.start(bed, "m0", "m1", [SLOT]);
+      await bed.until(() => move.job.phase === "transferring", 5000);
+      bed.kill("m1", "m0");
+      await bed.until(() => bed.ownerOf(SLOT) === "r0a" && bed.openSlots().length === 0, 30_000);
+      await expectAllKeys(bed, "m2");
+    },
+  );
+
+  const ASYNC: Layout = { ...FIVE_SHARDS, directives: { "async-replication": "yes", appendonly: "no" } };
+
+  bedScenario("a source that restarts with older data keeps no slot that was leaving", ASYNC, async (bed) => {
+    await bed.fill("m0", SLOT, 1);
+    await bed.must("m0", "SAVE");
+    await fillSlot(bed);
+    const move = await Export.start(bed, "m0", "m1", [SLOT]);
+    await bed.until(() => move.job.phase === "transferring", 5000);
+    bed.kill("m1", "m0");
+    bed.restart("m0");
+    await bed.until(() => bed.masterOf("m0") === "r0a" && bed.openSlots().length === 0, 30_000);
+    await bed.untilAgreed(30_000);
+    await expectAllKeys(bed, "m2");
+  });
+
+  bedScenario(
     "the source takes the slot back once its failed target is forgotten",
     { ...LAYOUT, spares: 1 },
     async (bed) => {

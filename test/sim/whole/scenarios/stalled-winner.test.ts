@@ -48,6 +48,26 @@ bedScenario(
   },
 );
 
+bedScenario(
+  "the claim of an overruled winner blocks no later election",
+  { replicas: [2, 0, 0] },
+  async (bed) => {
+    const writer = await SetWriter.start(bed, 0, 200);
+    await bed.must("r0a", "CLUSTER FAILOVER");
+    await bed.until(() => bed.logged("m1", "Failover auth granted").length > 0, 1000);
+    for (const name of bed.names) bed.cut("r0a", name);
+    await bed.until(() => bed.isMaster("r0a"), 1000);
+    bed.partition("r0a");
+    expect(await writer.untilAcked(STALL_MS)).toBe("m0");
+    bed.kill("m0");
+    bed.pause("r0b");
+    bed.heal();
+    await bed.until(() => bed.nameOf(bed.state("m1").slots.owner(0)?.id) === "r0a", 1000);
+    bed.resume("r0b");
+    expect(await writer.untilAcked(2 * STALL_MS)).toBe("r0b");
+  },
+);
+
 bedScenario("a master overrules a winner that has died", layoutWith({}), async (bed) => {
   const writer = await SetWriter.start(bed, 0, 200);
   await bed.must("r0a", "CLUSTER FAILOVER");
