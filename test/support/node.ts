@@ -32,6 +32,7 @@ export function bareNode(
 ): Node {
   const dir = directives["dir"] ?? tempDir(scope);
   const node = nodeIn(dir, { ...DEFAULTS, ...directives }, isDurable);
+  node.persistence.hasLoaded = true;
   scope.defer(() => node.stop());
   return node;
 }

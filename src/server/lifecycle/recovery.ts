@@ -43,6 +43,7 @@ export function recoverStep(parts: RecoveryParts, budgetUs?: number): boolean {
     parts.admin.resetStatistics();
     parts.stats.totals.replayErrors = replayErrors;
   }
+  persistence.hasLoaded = true;
   persistence.dumpRecord.onLoaded(persistence.hasLoadedAof);
   if (hasEpoch) replication.position.continueFrom({ replId: NO_ID, offset: ackState!.offset }, isMaster);
   else if (cluster !== undefined && isMaster && isUsable)

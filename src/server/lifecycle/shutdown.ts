@@ -269,8 +269,8 @@ export class Shutdown {
   #save(request: ShutdownRequest): boolean {
     const { aof, conditions, log, persistence } = this.parts;
     if (!aof.finish() && !request.force) return false;
-    // A partly loaded data set must not replace the complete file.
-    if (!this.#mustSave(request) || conditions.isLoading) return true;
+    // A data set that is not loaded, or only partly, must not replace the complete file.
+    if (!this.#mustSave(request) || conditions.isLoading || !persistence.hasLoaded) return true;
     log.write("notice", SAVING);
     if (persistence.save(false)) return true;
     log.warn(`Error trying to save the DB${request.force ? ". Exit anyway" : ", can't exit"}.`);

@@ -59,6 +59,8 @@ export class NodePersistence implements Persistence, NeededFiles {
   annotatedPosition: StreamPosition | undefined;
   annotatedAckState: AckState | undefined;
   hasLoadedAof = false;
+  /** True once the start has loaded all data, or has found none. */
+  hasLoaded = false;
   #loaded: Loaded = { keys: 0, expired: 0 };
   #load: DataLoad | undefined;
   #failedAtMs = -Infinity;

@@ -228,6 +228,15 @@ pairScenario("writes that missed the master's AOF cause a full sync", async (pai
   await pair.expectSync("full");
 });
 
+scenario("a shutdown before the start has loaded anything keeps the data", async (sim) => {
+  const server = await startStandalone(sim, 1, { appendonly: "yes", save: "3600 1" });
+  await server.must("SET", "key", "kept");
+  server.shutDownNow();
+  server.start().shutDownNow();
+  await start(sim, server);
+  expect(await server.call("GET", "key")).toBe("kept");
+});
+
 scenario("a solo cluster node that has served a full sync expires keys after a restart", async (sim) => {
   const solo = await startStandalone(sim, 1, { ...AOF, "cluster-enabled": "yes" });
   await solo.must("SET", "short", 1, "PX", 60_000);
