@@ -12,7 +12,7 @@ import type { ClusterState } from "./state.ts";
 /** The part of the cluster state that routing reads. */
 export interface RoutingState extends Pick<
   ClusterState,
-  "solo" | "ok" | "isCurrent" | "options" | "myself" | "nodes" | "status"
+  "solo" | "ok" | "isCurrent" | "options" | "myself" | "nodes" | "status" | "shardIdOf"
 > {
   readonly slots: Pick<ClusterState["slots"], "owner" | "migrating" | "importing"> & {
     readonly leaving: { has(slot: number): boolean };
@@ -23,16 +23,8 @@ export interface RoutingState extends Pick<
  * Returns a snapshot of the routing state. Later changes to slot owners, migrating and importing slots, and
  * cluster_state do not affect the snapshot.
  */
-export function copyRoutingState({
-  solo,
-  ok,
-  isCurrent,
-  options,
-  myself,
-  nodes,
-  status,
-  slots,
-}: RoutingState): RoutingState {
+export function copyRoutingState(state: RoutingState): RoutingState {
+  const { solo, ok, isCurrent, options, myself, nodes, status, slots } = state;
   const owners = Array.from({ length: SLOT_COUNT }, (_, slot) => slots.owner(slot));
   const leaving = new Set([...owners.keys()].filter((slot) => slots.leaving.has(slot)));
   const [migrating, importing] = [new Map(slots.migrating), new Map(slots.importing)];
@@ -44,6 +36,7 @@ export function copyRoutingState({
     myself,
     nodes,
     status,
+    shardIdOf: (node) => state.shardIdOf(node),
     slots: { owner: (slot) => owners[slot], migrating, importing, leaving },
   };
 }

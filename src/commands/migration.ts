@@ -5,7 +5,7 @@ import type { NodeId } from "../cluster/bus/message.ts";
 import type { SlotMove } from "../cluster/requests/atomic-migration.ts";
 import type { MovingKeys } from "../engine/moving-keys.ts";
 import type { SteppedRestore } from "../engine/stepped-restore.ts";
-import type { Reply, Slice } from "../resp/reply.ts";
+import type { Reply } from "../resp/reply.ts";
 import type { Client } from "./client.ts";
 
 /**
@@ -31,12 +31,10 @@ export interface MigrateRequest {
   readonly auth: readonly Uint8Array[] | undefined;
 }
 
-/** Key-by-key migration. */
+/** The source side of key-by-key migration. */
 export interface Migration {
   /** Starts the transfer. The client, and any writes to the keys, wait until the target has replied. */
   begin(client: Client, request: MigrateRequest): void;
-  /** Throws a ReplyError if the client is a MIGRATE connection of a master that a failover has replaced. */
-  checkSender(client: Client, key: Slice): void;
   /** The number of cached connections to targets. */
   readonly cachedLinkCount: number;
 }

@@ -23,7 +23,7 @@ import { addSlot } from "../../base/slot-bitmap.ts";
 import type { NodeId } from "../bus/message.ts";
 import { applyClaim } from "../claims.ts";
 import { endHandover } from "../handover.ts";
-import { type ClusterNode, hasFailed, isMaster, isReplica } from "../node.ts";
+import { hasFailed, isMaster, isReplica } from "../node.ts";
 import { maxAcceptedEpoch } from "../packet-validation.ts";
 import { type ClusterState, isFailingOver } from "../state.ts";
 import type { StepContext } from "../step-context.ts";

@@ -58,7 +58,6 @@ export function dump(ctx: Context, args: Args, reply: Reply): void {
 function restore(ctx: Context, args: Args, reply: Reply): void {
   const options = readOptions(args);
   const key = args.at(1);
-  ctx.server.migration.checkSender(ctx.client, key);
   if (!options.replace && ctx.keys.has(key)) throw BUSY_KEY;
   const reading =
     ctx.server.restores.take() ??

@@ -15,6 +15,8 @@ import { ReplyError } from "../../resp/errors.ts";
 import type { ClientConnection } from "../connections/client.ts";
 import { POSTPONE } from "../base/gates.ts";
 import { PostponedClients } from "../connections/postponed-clients.ts";
+import { NOT_OWNER } from "../migration/migrate/duplicate-deletions.ts";
+import { sourceNamedIn } from "../migration/migrate/link-names.ts";
 import type { SplitSlots } from "../persistence/split-slots.ts";
 import type { RouteRejection, SlotAuthority, SlotRequest } from "../execution/router.ts";
 
@@ -56,6 +58,13 @@ export class SlotRouting implements SlotAuthority {
 
   servesAsking(slot: number): boolean {
     return servesAsking(this.state, slot);
+  }
+
+  senderRefusal(slot: number, { name }: ClientConnection): RouteRejection | undefined {
+    const { state } = this;
+    const [sender, owner] = [state.nodes.get(sourceNamedIn(name) ?? ""), state.slots.owner(slot)];
+    if (sender?.slotCount !== 0 || owner === undefined) return undefined;
+    return state.shardIdOf(sender) === state.shardIdOf(owner) ? NOT_OWNER : undefined;
   }
 
   refusal(

@@ -42,6 +42,8 @@ export interface SlotAuthority {
   readonly serveHere: Uint8Array;
   /** True if ASKING is enough for a single-key request to be served. */
   servesAsking(slot: number): boolean;
+  /** For a request that `servesAsking` accepts: rejects the MIGRATE of a master that a failover has replaced. */
+  senderRefusal(slot: number, client: ClientConnection): RouteRejection | undefined;
   /** Decides all other cases. */
   refusal(request: SlotRequest, client: ClientConnection): RouteRejection | undefined;
   /** Returns an authority that keeps deciding as this one does now. */
@@ -164,7 +166,8 @@ export class Router {
     const { authority } = this;
     if (authority === undefined || authority.serveHere[slot] === 1 || client.isMaster) return undefined;
     const isAsking = client.asking || (this.table.flags[id]! & flagBit.asking) !== 0;
-    if (isAsking && authority.servesAsking(slot) && !this.usesLinkedKeys(id)) return undefined;
+    if (isAsking && authority.servesAsking(slot) && !this.usesLinkedKeys(id))
+      return authority.senderRefusal(slot, client);
     return authority.refusal(this.#request(slot, false, id), client);
   }
 

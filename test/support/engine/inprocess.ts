@@ -219,7 +219,6 @@ export class InProcess {
           },
         } as Partial<Server["series"]> as Server["series"],
         restores: { take: () => undefined },
-        migration: { checkSender: () => {} } as Partial<Server["migration"]> as Server["migration"],
         admin: { config: { text: () => "0" } } as unknown as Server["admin"],
       } as Partial<Server> as Server,
       isLogged: true,

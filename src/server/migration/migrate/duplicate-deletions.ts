@@ -5,7 +5,6 @@ import type { NodeId } from "../../../cluster/bus/message.ts";
 import { parseSlot } from "../../../cluster/requests/request.ts";
 import type { KeyspaceParts } from "../../../rdb/keyspace-sink.ts";
 import { BAD_SLOT, ReplyError } from "../../../resp/errors.ts";
-import type { Slice } from "../../../resp/reply.ts";
 import type { ClientConnection } from "../../connections/client.ts";
 import type { Clients } from "../../connections/clients.ts";
 import type { NodeTransactions } from "../../execution/transactions.ts";
@@ -15,7 +14,7 @@ import type { Pauses } from "../../writes/pauses.ts";
 import type { ClusterAccess } from "../atomic/cluster-access.ts";
 import { sourceNamedIn } from "./link-names.ts";
 
-const NOT_OWNER = new ReplyError("TRYAGAIN The source of the migration does not own the slot");
+export const NOT_OWNER = new ReplyError("TRYAGAIN The source of the migration does not own the slot");
 const CANNOT_DISCARD = new ReplyError("TRYAGAIN A key has changed, or this node cannot delete keys now");
 
 export interface DuplicateDeletionsParts {
@@ -65,15 +64,6 @@ export class DuplicateDeletions {
       changes.notify(0, EVENT_DEL, key);
     }
     clients.requireCommitFor(client);
-  }
-
-  /** Throws if the connection comes from a master that a failover has replaced. Such a master can reconnect after a fence. */
-  checkSender(name: string, key: Slice): void {
-    const sender = sourceNamedIn(name);
-    if (sender === undefined) return;
-    const owner = this.cluster?.state.slots.owner(this.parts.keyspace.keys.slotOf(key));
-    const hasNoSlots = this.cluster?.state.nodes.get(sender)?.slotCount === 0;
-    if (hasNoSlots && owner !== undefined && this.#isInShardOf(sender, owner.id)) throw NOT_OWNER;
   }
 
   /** Returns the slot. */

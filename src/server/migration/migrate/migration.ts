@@ -23,7 +23,6 @@ import type { Config } from "../../../config/config.ts";
 import { contained } from "../../../io/fault-domain.ts";
 import type { Log } from "../../../io/serving/log.ts";
 import type { Connection } from "../../../io/sockets.ts";
-import type { Slice } from "../../../resp/reply.ts";
 import { DuplicateDeletions, type DuplicateDeletionsParts } from "./duplicate-deletions.ts";
 import { LinkNames } from "./link-names.ts";
 import { SlotsInDoubt } from "./slots-in-doubt.ts";
@@ -86,10 +85,6 @@ export class NodeMigration implements Migration {
 
   get cachedLinkCount(): number {
     return this.#links.count;
-  }
-
-  checkSender(client: Client, key: Slice): void {
-    this.duplicates.checkSender(client.name, key);
   }
 
   begin(client: Client, request: MigrateRequest): void {

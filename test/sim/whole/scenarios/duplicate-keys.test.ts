@@ -1,5 +1,6 @@
 // An interrupted MIGRATE leaves a key on both masters. The target's duplicate must never undo a write on the source.
 import { expect } from "bun:test";
+import { payload } from "../../../support/rdb/rdbforms.ts";
 import { PORT } from "../connection.ts";
 import { cut } from "../steps.ts";
 import { fillSlot, follow, KEYS, openSlot, SLOT } from "./support/key-migration.ts";
@@ -135,7 +136,7 @@ bedScenario("the target rejects the MIGRATE connection of a replaced master", LA
     .connect()
     .pipeline([
       ["CLIENT", "SETNAME", `slotmesh-migrate-${id}-0`],
-      ["RESTORE-ASKING", OTHER_KEY, 0, "payload"],
+      ["RESTORE-ASKING", OTHER_KEY, 0, payload([0, 1, 120]), "REPLACE"],
       ["CLUSTER", "SYNCSLOTS", "DISCARD", id, SLOT, KEY],
     ]);
   expect(replies.slice(1)).toEqual(
