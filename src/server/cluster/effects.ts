@@ -7,7 +7,7 @@ import type { Log } from "../../io/serving/log.ts";
 import type { Cron } from "../base/cron.ts";
 import type { NodeRole } from "../base/role.ts";
 import type { NodeScripting } from "../execution/scripting/scripting.ts";
-import type { NodeSlotMigrations } from "../migration/atomic/slot-migrations.ts";
+import type { NodeSlotMigrations } from "../migration/slot-migrations.ts";
 import type { NodeMigration } from "../migration/migrate/migration.ts";
 import type { NodeDatabases } from "../persistence/databases.ts";
 import type { NodePubSub } from "../pubsub/pubsub.ts";

@@ -11,7 +11,7 @@ import type { NodeTransactions } from "../execution/transactions.ts";
 import type { ExportTracker } from "../migration/atomic/export-tracker.ts";
 import type { ImportStaging } from "../migration/atomic/import-staging.ts";
 import type { SlotDeletions } from "../migration/atomic/slot-deletions.ts";
-import type { NodeSlotMigrations } from "../migration/atomic/slot-migrations.ts";
+import type { NodeSlotMigrations } from "../migration/slot-migrations.ts";
 import type { SplitSlots } from "../persistence/split-slots.ts";
 import type { BlockedKeys } from "../pubsub/blocked-keys.ts";
 import type { NodePubSub } from "../pubsub/pubsub.ts";

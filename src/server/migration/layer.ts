@@ -11,7 +11,7 @@ import { ImportClaims } from "./atomic/import-claims.ts";
 import { ImportInvalidations } from "./atomic/import-invalidations.ts";
 import { ImportStaging } from "./atomic/import-staging.ts";
 import type { SlotDeletions } from "./atomic/slot-deletions.ts";
-import { NodeSlotMigrations } from "./atomic/slot-migrations.ts";
+import { NodeSlotMigrations } from "./slot-migrations.ts";
 import { NodeMigration } from "./migrate/migration.ts";
 
 interface LowerLayers {

@@ -1,6 +1,6 @@
 // Tracks the slots that this node is exporting and propagates them as control records. If the node fails
 // during an ownership transfer, a promoted replica or the restarted node deletes the keys of transferred
-// slots and asks the target about the others (slot-migrations.ts).
+// slots and asks the target about the others (../slot-migrations.ts).
 //
 // Keys of exported slots move to a staging database in one step and are deleted there, so a client that scans
 // all masters finds each key once.
@@ -11,7 +11,7 @@ import { formatClaim, formatControlRecord, slotsByTarget } from "../../../migrat
 import { OUT_OF_MEMORY } from "../../../resp/errors.ts";
 import { SlotDeletions, type SlotDeletionsParts } from "./slot-deletions.ts";
 import type { ExecutionFrame } from "../../writes/frame.ts";
-import type { ClusterAccess } from "./cluster-access.ts";
+import type { ClusterAccess } from "../cluster-access.ts";
 import type { PeerRecord } from "../../../migration/peer-records.ts";
 
 interface ExportTrackerParts extends SlotDeletionsParts {

@@ -31,7 +31,7 @@ import { isDataError } from "../../persistence/load-errors.ts";
 import type { BlockedKeys } from "../../pubsub/blocked-keys.ts";
 import type { Eviction } from "../../writes/eviction.ts";
 import type { ExecutionFrame } from "../../writes/frame.ts";
-import type { ClusterAccess } from "./cluster-access.ts";
+import type { ClusterAccess } from "../cluster-access.ts";
 import type { ExportTracker } from "./export-tracker.ts";
 import type { ImportInvalidations } from "./import-invalidations.ts";
 import { ImportMemory, type ImportSize } from "./import-memory.ts";

@@ -31,7 +31,7 @@ import type { AckWaiters } from "../../replication/ack-waiters.ts";
 import type { Changes } from "../../writes/changes.ts";
 import type { Pauses } from "../../writes/pauses.ts";
 import type { PeerLink } from "../peer-link.ts";
-import type { ClusterAccess } from "./cluster-access.ts";
+import type { ClusterAccess } from "../cluster-access.ts";
 import type { ExportTracker } from "./export-tracker.ts";
 import { JobTimes } from "./job-times.ts";
 import { openMigrationLink } from "./migration-link.ts";

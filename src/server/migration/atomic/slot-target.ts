@@ -19,7 +19,7 @@ import type { Clients } from "../../connections/clients.ts";
 import { createStreamClient } from "../../execution/stream-client.ts";
 import type { StoredCatalog } from "../../persistence/stored-catalog.ts";
 import type { Pauses } from "../../writes/pauses.ts";
-import type { ClusterAccess } from "./cluster-access.ts";
+import type { ClusterAccess } from "../cluster-access.ts";
 import type { ImportClaims } from "./import-claims.ts";
 import { type ImportIndexingParts, measureImportWork } from "./import-indexing.ts";
 import type { ImportSnapshotLoader, ImportStaging } from "./import-staging.ts";

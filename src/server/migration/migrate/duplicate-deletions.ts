@@ -11,7 +11,7 @@ import type { NodeTransactions } from "../../execution/transactions.ts";
 import type { Snapshots } from "../../persistence/snapshots.ts";
 import type { Changes } from "../../writes/changes.ts";
 import type { Pauses } from "../../writes/pauses.ts";
-import type { ClusterAccess } from "../atomic/cluster-access.ts";
+import type { ClusterAccess } from "../cluster-access.ts";
 import { sourceNamedIn } from "./link-names.ts";
 
 export const NOT_OWNER = new ReplyError("TRYAGAIN The source of the migration does not own the slot");

@@ -19,7 +19,7 @@ import type { Slice } from "../../../resp/reply.ts";
 import { type Gates, NEEDS_NO_DUPLICATE, POSTPONE } from "../../base/gates.ts";
 import type { ClientConnection } from "../../connections/client.ts";
 import { PostponedClients } from "../../connections/postponed-clients.ts";
-import type { ClusterAccess } from "../atomic/cluster-access.ts";
+import type { ClusterAccess } from "../cluster-access.ts";
 import { mayRevealRequirepass, openMemberLink } from "../member-link.ts";
 import type { PeerLink, PeerLinkParts } from "../peer-link.ts";
 import type { KeysInFlight } from "./keys-in-flight.ts";

@@ -1,9 +1,9 @@
-// What atomic slot migration needs from the cluster layer.
-import type { SlotClaim } from "../../../cluster/events.ts";
-import type { Answer, ClusterRequest } from "../../../cluster/requests/request.ts";
-import type { ClusterState } from "../../../cluster/state.ts";
-import type { SlotOwnership } from "../../pubsub/pubsub.ts";
-import type { ImportProgress } from "../../../cluster/slot-table.ts";
+// What slot migration needs from the cluster layer.
+import type { SlotClaim } from "../../cluster/events.ts";
+import type { Answer, ClusterRequest } from "../../cluster/requests/request.ts";
+import type { ClusterState } from "../../cluster/state.ts";
+import type { SlotOwnership } from "../pubsub/pubsub.ts";
+import type { ImportProgress } from "../../cluster/slot-table.ts";
 
 export interface ClusterAccess {
   readonly state: Readonly<ClusterState>;

@@ -16,8 +16,8 @@
 //   CLUSTER SYNCSLOTS PING target                       +OK; sent to answer CHECK
 //
 // FENCE and DISCARD belong to key-by-key migration: see migrate/slots-in-doubt.ts.
-import { EXPORTED_DATABASE } from "../../../../assembly/abi.ts";
-import { toUnicode } from "../../../base/byte-text.ts";
+import { EXPORTED_DATABASE } from "../../../assembly/abi.ts";
+import { toUnicode } from "../../base/byte-text.ts";
 import {
   addRanges,
   emptyBitmap,
@@ -26,35 +26,35 @@ import {
   rangeWords,
   type SlotRange,
   slotsIn,
-} from "../../../base/slot-bitmap.ts";
-import type { NodeId } from "../../../cluster/bus/message.ts";
-import type { ClusterNode } from "../../../cluster/node.ts";
-import type { SlotMove } from "../../../cluster/requests/atomic-migration.ts";
-import { outcomeOf, checkCanExport, checkCanImport } from "../../../cluster/requests/ownership-transfer.ts";
-import { parseInteger, parseSlot } from "../../../cluster/requests/request.ts";
-import type { Client } from "../../../commands/client.ts";
-import type { SlotMigrationJob, SlotMigrationPhase, SlotMigrations } from "../../../commands/migration.ts";
-import type { CommandTable } from "../../../commands/table.ts";
-import type { Config } from "../../../config/config.ts";
-import { after, every, soon, type Timer } from "../../../io/clock.ts";
-import { randomHex } from "../../../io/random.ts";
-import type { Log } from "../../../io/serving/log.ts";
-import { slotsByTarget } from "../../../migration/control-records.ts";
-import { parsePeerRecord } from "../../../migration/peer-records.ts";
-import { explainDenial, type ExportPhase, unsupportedPeerMessage } from "../../../migration/slot-export.ts";
-import { FLUSHED, type ImportEvent, type ImportPhase } from "../../../migration/slot-import.ts";
-import { BAD_SLOT, ReplyError, SYNTAX } from "../../../resp/errors.ts";
-import type { Reply } from "../../../resp/reply.ts";
-import { type ClientConnection, connectionOf } from "../../connections/client.ts";
-import type { NodeTls } from "../../connections/tls.ts";
-import type { BlockedClients } from "../../pubsub/blocked-clients.ts";
-import type { DuplicateDeletions } from "../migrate/duplicate-deletions.ts";
-import type { SlotsInDoubt } from "../migrate/slots-in-doubt.ts";
+} from "../../base/slot-bitmap.ts";
+import type { NodeId } from "../../cluster/bus/message.ts";
+import type { ClusterNode } from "../../cluster/node.ts";
+import type { SlotMove } from "../../cluster/requests/atomic-migration.ts";
+import { outcomeOf, checkCanExport, checkCanImport } from "../../cluster/requests/ownership-transfer.ts";
+import { parseInteger, parseSlot } from "../../cluster/requests/request.ts";
+import type { Client } from "../../commands/client.ts";
+import type { SlotMigrationJob, SlotMigrationPhase, SlotMigrations } from "../../commands/migration.ts";
+import type { CommandTable } from "../../commands/table.ts";
+import type { Config } from "../../config/config.ts";
+import { after, every, soon, type Timer } from "../../io/clock.ts";
+import { randomHex } from "../../io/random.ts";
+import type { Log } from "../../io/serving/log.ts";
+import { slotsByTarget } from "../../migration/control-records.ts";
+import { parsePeerRecord } from "../../migration/peer-records.ts";
+import { explainDenial, type ExportPhase, unsupportedPeerMessage } from "../../migration/slot-export.ts";
+import { FLUSHED, type ImportEvent, type ImportPhase } from "../../migration/slot-import.ts";
+import { BAD_SLOT, ReplyError, SYNTAX } from "../../resp/errors.ts";
+import type { Reply } from "../../resp/reply.ts";
+import { type ClientConnection, connectionOf } from "../connections/client.ts";
+import type { NodeTls } from "../connections/tls.ts";
+import type { BlockedClients } from "../pubsub/blocked-clients.ts";
+import type { DuplicateDeletions } from "./migrate/duplicate-deletions.ts";
+import type { SlotsInDoubt } from "./migrate/slots-in-doubt.ts";
 import type { ClusterAccess } from "./cluster-access.ts";
-import { openMigrationLink } from "./migration-link.ts";
-import { keptDatabaseObstacle, pinnedTargetObstacle } from "./pinned-target.ts";
-import { type ExportSpec, SlotSource, type SlotSourceParts } from "./slot-source.ts";
-import { SlotTarget, type SlotTargetParts } from "./slot-target.ts";
+import { openMigrationLink } from "./atomic/migration-link.ts";
+import { keptDatabaseObstacle, pinnedTargetObstacle } from "./atomic/pinned-target.ts";
+import { type ExportSpec, SlotSource, type SlotSourceParts } from "./atomic/slot-source.ts";
+import { SlotTarget, type SlotTargetParts } from "./atomic/slot-target.ts";
 
 const TICK_MS = 100;
 /** Timeout for the reply to EXPORT. The source itself waits half as long for the target. */
