@@ -32,7 +32,8 @@ for (const isEnabled of ["yes", "no"])
   scenario(
     `a proxy does not use an empty server with cluster-enabled ${isEnabled} before the failover`,
     async (sim) => {
-      const cluster = await startCluster(sim, { replicas: 1, directives: { "cluster-node-timeout": 8000 } });
+      const directives = { "cluster-node-timeout": 8000, "cluster-fast-fail": "no" };
+      const cluster = await startCluster(sim, { replicas: 1, directives });
       const proxy = await ProxyServer.start(sim, cluster.servers);
       const [client, subscriber] = [await proxy.connect(), await proxy.connect()];
       await client.must("SET", "c", "ours");
