@@ -2,6 +2,7 @@
 // directly. Each check returns a description of what is still unmet, or undefined if the condition is met.
 import { bitmapsEqual, isSubset } from "../base/slot-bitmap.ts";
 import type { NodeId } from "../cluster/bus/message.ts";
+import { dependsOnReplica } from "../cluster/failover/in-sync/joining.ts";
 import { type ClusterNode, isReplica, isSuspectedOrFailed } from "../cluster/node.ts";
 import type { ClusterCondition } from "./api.ts";
 import type { EmbeddedNode } from "./nodes/node.ts";
@@ -64,6 +65,8 @@ export class Conditions {
    * know the promoted replica's new role and slots.
    */
   checkPromotionKnown(promoted: EmbeddedNode): UnmetCondition {
+    if (dependsOnReplica(promoted.cluster.state))
+      return `port ${promoted.port} could not continue without its former master yet`;
     const outdated = this.#running.find((node) => {
       const { id, state } = node.cluster;
       const seen = promoted.cluster.state.nodes.get(id);
