@@ -155,12 +155,8 @@ test.each(Object.entries(LAUNCHERS))("%s: restarting a master keeps the keys", a
   const replica = page.snapshot.nodes.find(({ masterId }) => masterId === id)!;
   await page.call("fault", { kind: "pause", nodeIds: [replica.id] });
   await page.call("fault", { kind: "kill", nodeIds: [id] });
-  expect(await page.call("fault", { kind: "restart", nodeIds: [id] }).catch(String)).toContain(
-    `resume ${replica.port}`,
-  );
-  await page.call("fault", { kind: "resume", nodeIds: [replica.id] });
   await page.call("fault", { kind: "restart", nodeIds: [id] });
-  await page.until(() => page.node(port).role === "replica");
+  await page.call("fault", { kind: "resume", nodeIds: [replica.id] });
   expect(await rows()).toEqual([["value"]]);
   await page.call("fault", { kind: "restart", nodeIds: [(await owner()).id] });
   expect(await rows()).toEqual([["value"]]);

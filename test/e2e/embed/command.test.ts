@@ -238,6 +238,7 @@ describe("a cluster", () => {
     await cluster.command("MSET", "a", 1, "b", 2);
     await cluster.until("ok");
     const [master, replica] = [cluster.ownerOf("b"), cluster.replicaOf("b")!];
+    for (const node of cluster.nodes) await node.command("CONFIG", "SET", "cluster-fast-fail", "no");
     await master.kill();
     for (const [name, ...args] of [["GET", "b"], ["DBSIZE"], ["DEL", "a", "b"]])
       await expect(cluster.command(name!, ...args)).rejects.toThrow(`port ${master.port} is not running`);

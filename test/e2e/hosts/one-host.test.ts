@@ -87,7 +87,7 @@ test("a host keeps its keys and its rewritten settings, obeys an edited file, an
   expect(sizes.toSorted()).toEqual([0, 2]);
 });
 
-test("a crashed master without an AOF restarts only after its replica, which has the keys, is promoted", async () => {
+test("a crashed master without an AOF yields to its replica, which has the keys", async () => {
   const args = ["--appendonly", "no", "--save", "", "--cluster-node-timeout", "60000"];
   const group = await (
     await HostGroup.create(scope, loopbackSites(scope), { hosts: 2, nodes: 1, args })
@@ -98,7 +98,7 @@ test("a crashed master without an AOF restarts only after its replica, which has
   await eventually(async () => (await group.must(replica, "DBSIZE")) === 1);
   const { child } = group.hosts.find(({ site }) => site.address === master.host)!;
   process.kill(childrenOf(child).get(`node ${master.port}`)!, "SIGKILL");
-  await child.waitForOutput("has newer data, and is being promoted", SETTLE_MS);
+  await child.waitForOutput("has writes that this master may have lost", SETTLE_MS);
   await eventually(async () => (await group.must(master, "DBSIZE").catch(() => 0)) === 1, SETTLE_MS);
   expect(await group.must(replica, "DBSIZE")).toBe(1);
 });

@@ -173,7 +173,7 @@ describe("slotmesh cluster", () => {
     expect((await child.stop("SIGINT")).code).toBe(0);
   });
 
-  test("promotes a replica without an election when too few masters can vote, and no key is lost", async () => {
+  test("restarts a crashed master that too few masters could replace, and no key is lost", async () => {
     const { child, ports } = await start(1, 1);
     const [master = 0, replica = 0] = ports;
     const stdin = Array.from({ length: 20 }, (_, i) => `set key${i} ${i}\n`).join("");
@@ -184,7 +184,8 @@ describe("slotmesh cluster", () => {
     );
     await crash(master);
     await child.waitForOutput(`node ${master} was restarted`);
-    await untilReplicating([master]);
+    await untilOk(ports);
+    await untilReplicating([replica]);
     for (const port of ports) expect((await redisCli(["-p", port, "dbsize"])).trim()).toBe("20");
     expect((await child.stop("SIGINT")).code).toBe(0);
   });
