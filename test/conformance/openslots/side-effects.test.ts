@@ -182,9 +182,13 @@ scenario(
       ignored: /\*2\\r\\n\$4\\r\\nECHO\\r\\n\$\d+\\r\\nslotmesh:(migrating|importing|settled) [\w ]+\\r\\n/g,
     },
     {
-      reason: "a master notifies its replicas of the slots that it has claimed",
+      reason: "a master notifies its replicas of the slots that it has claimed, and of their source",
       ignored:
-        /\*1\\r\\n\$5\\r\\nMULTI\\r\\n\*2\\r\\n\$4\\r\\nECHO\\r\\n\$\d+\\r\\nslotmesh:claimed [\w ]+\\r\\n\*1\\r\\n\$4\\r\\nEXEC\\r\\n/g,
+        /\*1\\r\\n\$5\\r\\nMULTI\\r\\n(\*2\\r\\n\$4\\r\\nECHO\\r\\n\$\d+\\r\\nslotmesh:(claimed|imported) [\w ]+\\r\\n)+\*1\\r\\n\$4\\r\\nEXEC\\r\\n/g,
+    },
+    {
+      reason: "after a MIGRATE that kept keys, the target deletes its copy of a key that the source deletes",
+      ignored: /\*2\\r\\n\$3\\r\\nDEL\\r\\n\$4\\r\\n\{b\}1\\r\\n/g,
     },
   ],
 );
