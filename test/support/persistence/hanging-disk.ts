@@ -19,12 +19,10 @@ replaceFileSystem({
   fdatasync: delayed("fdatasync"),
   kernel: {
     tryLock: () => true,
-    beginSync: (file) => ({
-      wait() {
-        if (isHanging()) return false;
-        real.fdatasyncSync(file);
-        return true;
-      },
-    }),
+    // The kernel resolves the descriptor at once, so the caller may close it while the fsync runs.
+    beginSync(file) {
+      real.fdatasyncSync(file);
+      return { wait: () => !isHanging() };
+    },
   },
 });
