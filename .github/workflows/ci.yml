@@ -31,7 +31,7 @@ jobs:
         # Together, these arguments of .ci/run cover every test once.
         part:
           - check unit sim
-          - conformance no-tricks compatibility
+          - conformance no-tricks compatibility model
           - e2e
     steps:
       - uses: actions/checkout@v6

@@ -37,7 +37,7 @@ export const SOAKS: readonly Soak[] = [
   {
     name: "simulator",
     summary: "the simulators, with fresh seeds and all variants",
-    groups: ["sim"],
+    groups: ["sim", "model"],
     loops: [
       "sim/chaos.test.ts",
       "sim/sentinel/chaos.test.ts",

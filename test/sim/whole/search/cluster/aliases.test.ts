@@ -188,7 +188,8 @@ for (const drop of ["FT.DROPINDEX i", "FT.DROPINDEX live", "FLUSHALL"])
   });
 
 scenario("nothing changes while a master is down", async (sim) => {
-  const cluster = await startWithIndex(sim, { replicas: 1, directives: { "cluster-node-timeout": 60_000 } });
+  const directives = { "cluster-node-timeout": 60_000, "cluster-fast-fail": "no" };
+  const cluster = await startWithIndex(sim, { replicas: 1, directives });
   const [absent, master, other] = mastersOf(cluster);
   const lines = ["FT.ALIASADD live i", "FT.SYNUPDATE i g x", "FT.CREATE j SKIPINITIALSCAN SCHEMA n NUMERIC"];
   absent.kill();
