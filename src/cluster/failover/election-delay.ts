@@ -1,6 +1,7 @@
 // Computes how long a candidate waits before it requests votes, so that candidates do not split the vote.
 // A "sibling" is another replica of the same master. A replica's "rank" is its place in the order in which
 // siblings request votes: the replica with the greatest replication offset goes first.
+import { lists, ownRecord } from "./in-sync/records.ts";
 import { hasNeverSynced } from "./validity.ts";
 import { isBarredFromFailover, isMaster, isSuspectedOrFailed, type ClusterNode } from "../node.ts";
 import type { ClusterState } from "../state.ts";
@@ -41,7 +42,11 @@ const STAGGER_TIMEOUT_DIVISOR = 30;
  */
 export function electionDelayMs({ state }: StepContext, master: ClusterNode): number {
   const { options, replication } = state;
-  const siblings = state.peers().filter((node) => node.masterId === master.id && !isBarredFromFailover(node));
+  const record = ownRecord(state);
+  const siblings = state
+    .peers()
+    .filter((node) => node.masterId === master.id && !isBarredFromFailover(node))
+    .filter(({ id }) => record?.isBinding !== true || lists(record, id));
   const goesFirst = tieBreaker(state, siblings);
   const lacksData = hasNeverSynced(state);
   let rank = 0;
