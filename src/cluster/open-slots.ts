@@ -47,8 +47,14 @@ export function reopenSlots(step: StepContext): void {
 export function freezeLeavingSlots({ keyspace, state }: StepContext): void {
   const { myself, slots } = state;
   state.transferEpoch = 0;
-  for (const [slot, target] of keyspace.leavingSlots?.() ?? [])
-    if (slots.owner(slot) === myself && state.nodes.has(target)) slots.leaving.set(slot, target);
+  for (const [slot, target] of keyspace.leavingSlots?.() ?? []) {
+    // A master that was itself promoted during the transfer has never claimed the slot.
+    const owner = slots.owner(slot);
+    if (owner !== undefined && state.shardIdOf(owner) !== state.shardIdOf(myself)) continue;
+    slots.assign(slot, myself);
+    slots.unmarkDeparted(slot);
+    if (state.nodes.has(target)) slots.leaving.set(slot, target);
+  }
 }
 
 /** Returns the current master of a node's shard. */

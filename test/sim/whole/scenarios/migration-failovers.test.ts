@@ -412,6 +412,28 @@ describe("atomic", () => {
     },
   );
 
+  bedScenario(
+    "a slot stays frozen through two failovers of the source",
+    { replicas: [2, 0, 0, 0, 0] },
+    async (bed) => {
+      await fillSlot(bed);
+      const move = await Export.start(bed, "m0", "m1", [SLOT]);
+      await bed.until(() => move.job.phase === "transferring", 5000);
+      bed.kill("m1", "m0");
+      await bed.until(() => bed.isMaster("r0a") || bed.isMaster("r0b"), 20_000);
+      bed.restart("m0");
+      const successor = bed.isMaster("r0a") ? "r0a" : "r0b";
+      await bed.until(() => bed.masterOf("m0") === successor && bed.inSyncList("m0").length === 3, 20_000);
+      await bed.sim.sleep(1000);
+      bed.kill(successor);
+      await bed.until(() => bed.running.some((name) => bed.claims(name, SLOT)), 20_000);
+      bed.restart("m1");
+      await bed.until(() => bed.ownerOf(SLOT) !== undefined && bed.openSlots().length === 0, 30_000);
+      await bed.sim.sleep(3000);
+      await expectAllKeys(bed, "m2");
+    },
+  );
+
   const ASYNC: Layout = { ...FIVE_SHARDS, directives: { "async-replication": "yes", appendonly: "no" } };
 
   bedScenario("a source that restarts with older data keeps no slot that was leaving", ASYNC, async (bed) => {
