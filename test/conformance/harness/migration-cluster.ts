@@ -117,6 +117,8 @@ export class MigrationCluster {
       if (link === a) await this.#reclaimLostSlots(slots);
       return await viewOf(link, { slots: true });
     });
+    // slotmesh reopens an import if the source takes the slot back before it has confirmed the move.
+    for (const slot of slots) await b.ok("CLUSTER", "SETSLOT", slot, "STABLE");
     await this.untilCaughtUp();
     this.#epochs = await Promise.all(
       [a, b].map(async (link) =>
