@@ -119,12 +119,13 @@ export class ClusterEffects {
     const { migration, pauses, role, scripting } = this.parts;
     const { master, replica, state } = this.parts.replication;
     const indexes = role.isReplica ? state.indexes.buildState : undefined;
+    // MIGRATE may still delete the keys in flight, and a running script may still write.
+    const mayStillWrite = !migration.inFlight.isEmpty || scripting.busy !== undefined;
     return {
       offset: replica.electionOffset,
       masterLinkUp: replica.machine.isOnline,
       masterLastSeenAtMs: replica.masterSeenAtMs,
-      // MIGRATE may still delete the keys in flight, and a running script may still write.
-      writesPaused: pauses.areWritesPaused && migration.inFlight.isEmpty && scripting.busy === undefined,
+      writesPaused: pauses.areWritesPaused && !mayStillWrite && !master.acks.isCommitting,
       ...(replica.isLoading && { isLoadingFullSync: true as const }),
       ...(indexes && { indexes }),
       session: state.hasHistory ? state.session : undefined,

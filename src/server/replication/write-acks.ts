@@ -108,6 +108,11 @@ export class WriteAcks implements ReplyCondition {
     return this.parts.conditions.lacksAcksSinceMs.value !== undefined;
   }
 
+  /** True while a write is about to commit. A manual failover waits, because a demotion would discard its reply. */
+  get isCommitting(): boolean {
+    return !this.#hasTooFewReplicas && !this.isCommitted(this.parts.backlog.end);
+  }
+
   /** Returns true if the stream up to `offset` is committed, on as many replicas as `cluster-write-acks` requires. */
   isAcknowledged(offset: number): boolean {
     return !this.#hasTooFewReplicas && this.isCommitted(offset);
@@ -199,8 +204,9 @@ export class WriteAcks implements ReplyCondition {
 
   /** Releases the replies whose writes all awaited nodes have. */
   #commit(): void {
-    const { backlog, conditions, state } = this.parts;
+    const { backlog, conditions, pauses, state } = this.parts;
     if (this.#awaited === undefined) return;
+    const delaysFailover = pauses.areWritesPaused && this.isCommitting;
     let offset = backlog.end;
     for (const { id, session } of this.#awaited) {
       const link = this.#links.get(id);
@@ -212,6 +218,7 @@ export class WriteAcks implements ReplyCondition {
     if (offset >= this.#epochEnd) this.#committed.advance(offset);
     this.#replies.release(this.#committed.value);
     if (conditions.areKeysUnavailable.value) this.#updateAvailability();
+    if (delaysFailover && !this.isCommitting) state.cluster!.reportReplication();
   }
 
   /** Called periodically, when a replica connects or disconnects, and when the list or a node's flags may have changed. */

@@ -110,3 +110,20 @@ longBedScenario(
   layout(12, 2, 0),
   failingOver(4),
 );
+
+bedScenario(
+  "a write that waits for a slow replica is answered before a failover",
+  layout(3, 2, 0),
+  async (bed) => {
+    const key = keyIn(0, "count");
+    await bed.must("m0", `INCR ${key}`);
+    bed.pause("r0b");
+    const reply = bed.server("m0").connect().call("INCR", key);
+    await bed.sim.sleep(10);
+    await bed.must("r0a", "CLUSTER FAILOVER");
+    await bed.sim.sleep(300);
+    bed.resume("r0b");
+    expect(await reply).toBe(2);
+    await bed.until(() => bed.isMaster("r0a"), 20);
+  },
+);
