@@ -240,7 +240,7 @@ function mayOwnLeavingSlot(state: ClusterState, slot: number, claimant: ClusterN
 /** Call when a master has lost its last slot. If a failover is the cause, this node's migrations to that master follow it. */
 function noteReplacedTarget(state: ClusterState, former: ClusterNode, claimant: ClusterNode): void {
   const { migrating } = state.slots;
-  if (state.shardIdOf(former) !== state.shardIdOf(claimant)) return;
+  if (!state.areInOneShard(former, claimant)) return;
   for (const [slot, id] of migrating) if (id === former.id) migrating.set(slot, claimant.id);
 }
 
@@ -313,7 +313,7 @@ function handleSlotLoss(step: StepContext, loss: Loss): void {
  * so this claim does not show that the claimant has the data.
  */
 function isForcedDatabaseMove({ state, keyspace }: StepContext, { claimant, lost }: Loss): boolean {
-  if (state.shardIdOf(claimant) === state.shardIdOf(state.myself)) return false;
+  if (state.areInOneShard(claimant, state.myself)) return false;
   return lost.every((slot) => keyspace.hasPinnedKeys?.(slot) === true);
 }
 

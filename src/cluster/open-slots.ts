@@ -50,7 +50,7 @@ export function freezeLeavingSlots({ keyspace, state }: StepContext): void {
   for (const [slot, target] of keyspace.leavingSlots?.() ?? []) {
     // A master that was itself promoted during the transfer has never claimed the slot.
     const owner = slots.owner(slot);
-    if (owner !== undefined && state.shardIdOf(owner) !== state.shardIdOf(myself)) continue;
+    if (owner !== undefined && !state.areInOneShard(owner, myself)) continue;
     slots.assign(slot, myself);
     slots.unmarkDeparted(slot);
     if (state.nodes.has(target)) slots.leaving.set(slot, target);

@@ -27,7 +27,7 @@ export function becomeReplicaOf(step: StepContext, master: ClusterNode, isPromot
   const formerSlots = shardMaster === undefined ? [] : slotsIn(slotRanges(shardMaster.slots));
   // A node that has missed a failover keeps its position too. It may have the last copy of some writes.
   const record = ownRecord(state);
-  const isSameShard = formerSlots.length === 0 && state.shardIdOf(master) === state.shardIdOf(state.myself);
+  const isSameShard = formerSlots.length === 0 && state.areInOneShard(master, state.myself);
   const sharesHistory =
     isPromotedReplica || record?.master === master.id || (isSameShard && record !== undefined);
   // Imported keys stay in this node's data until a full sync replaces them. The new master may never have owned them.

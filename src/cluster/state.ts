@@ -302,6 +302,10 @@ export class ClusterState extends PersistedState {
     return master.shardId ?? (master.defaultShardId ??= intern(defaultShardId(master.id)));
   }
 
+  areInOneShard(a: ClusterNode, b: ClusterNode): boolean {
+    return this.shardIdOf(a) === this.shardIdOf(b);
+  }
+
   /**
    * Returns true if the node is a replica in this node's shard: it replicates this node or this node's
    * master.

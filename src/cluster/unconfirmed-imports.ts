@@ -38,7 +38,7 @@ export function awaitConfirmation({ state }: StepContext, slot: number, source: 
 export function adoptClosedImports(step: StepContext, sender: ClusterNode, header: Header): void {
   const { state } = step;
   const { myself, slots } = state;
-  if (slots.importing.size === 0 || state.shardIdOf(sender) !== state.shardIdOf(myself)) return;
+  if (slots.importing.size === 0 || !state.areInOneShard(sender, myself)) return;
   if (!isMaster(sender) || sender.slotCount > 0) return; // the sender may be this node's successor
   // Under Redis's rules, the predecessor may have keys that this node lacks, and so keeps the slots.
   const record = ownRecord(state);

@@ -153,8 +153,7 @@ export function replicateUnnoticedSuccessor(step: StepContext, claimant: Cluster
   const { state } = step;
   const master = state.masterOf(state.myself);
   if (master === undefined || master.slotCount > 0 || !hasFailed(master) || claimant.slotCount === 0) return;
-  if (state.shardChange?.pending !== undefined || state.shardIdOf(claimant) !== state.shardIdOf(master))
-    return;
+  if (state.shardChange?.pending !== undefined || !state.areInOneShard(claimant, master)) return;
   if (claimant.configEpoch <= master.configEpoch) return; // a predecessor that has returned
   step.log("notice", `Configuration change detected. Reconfiguring myself as a replica of ${claimant.id}`);
   becomeReplicaOf(step, claimant);

@@ -230,7 +230,7 @@ function reasonToRefuse(
 
 /** A promoted replica does not claim the slots that were leaving, so they still appear to belong to its predecessor. */
 export const isPredecessor = (state: Readonly<ClusterState>, owner: ClusterNode, of: ClusterNode): boolean =>
-  state.shardIdOf(owner) === state.shardIdOf(of) && owner.configEpoch < of.configEpoch;
+  state.areInOneShard(owner, of) && owner.configEpoch < of.configEpoch;
 
 /**
  * Returns true if this node recently voted for a replica of the given master and has not yet seen that

@@ -64,7 +64,7 @@ export class SlotRouting implements SlotAuthority {
     const { state } = this;
     const [sender, owner] = [state.nodes.get(sourceNamedIn(name) ?? ""), state.slots.owner(slot)];
     if (sender?.slotCount !== 0 || owner === undefined) return undefined;
-    return state.shardIdOf(sender) === state.shardIdOf(owner) ? NOT_OWNER : undefined;
+    return state.areInOneShard(sender, owner) ? NOT_OWNER : undefined;
   }
 
   refusal(

@@ -171,7 +171,7 @@ export function isUnelectedClaim(
 
 /** A master that was replaced while it was down still appears as a master, and its replicas as its replicas. */
 export const isInOwnShard = (state: State, node: ClusterNode): boolean =>
-  state.isReplicaInShard(node) || state.shardIdOf(node) === state.shardIdOf(state.myself);
+  state.isReplicaInShard(node) || state.areInOneShard(node, state.myself);
 
 /** Call for a heartbeat of a master with slots. A foreign master keeps no list, so Redis's rules apply to its shard. */
 export function releaseForeignShard(step: StepContext, master: ClusterNode): void {

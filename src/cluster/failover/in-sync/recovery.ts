@@ -146,7 +146,7 @@ function leaveTakenShard(step: StepContext, status: Recovering): void {
   const { state } = step;
   const successor = state.nodes.get(ownRecord(state)?.master ?? "");
   if (successor === undefined || successor === state.myself || !isMaster(successor)) return;
-  if (state.shardIdOf(successor) !== state.shardIdOf(state.myself)) return;
+  if (!state.areInOneShard(successor, state.myself)) return;
   const { slotCount } = state.myself;
   if (successor.slotCount === 0 && slotCount > 0) return;
   const hasNoData = step.keyspace.dataPosition?.()?.offset === 0 && step.keyspace.isEmpty();

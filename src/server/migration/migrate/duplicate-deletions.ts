@@ -79,6 +79,6 @@ export class DuplicateDeletions {
   #isInShardOf(id: NodeId | undefined, member: NodeId): boolean {
     const { state } = this.cluster!;
     const node = id === undefined ? undefined : state.nodes.get(id);
-    return node !== undefined && state.shardIdOf(node) === state.shardIdOf(state.nodes.get(member)!);
+    return node !== undefined && state.areInOneShard(node, state.nodes.get(member)!);
   }
 }
