@@ -20,7 +20,7 @@ import { ROOT } from "../../support/servers.ts";
 import { type Mode, parseSteps, type Step, Terminal } from "../../support/install/transcript.ts";
 
 const scope = fileScope();
-const TUTORIAL_MS = 400_000;
+const TUTORIAL_MS = 600_000;
 
 const stepsOf = (page: string): Step[] => parseSteps(readFileSync(`${ROOT}${page}`, "utf8"));
 

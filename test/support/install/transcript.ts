@@ -31,6 +31,8 @@ export interface Step {
 export type Mode = "once" | "poll" | "background";
 
 const STEP_MS = 90_000;
+/** How much of the end of a failed command's output the error shows. */
+const SHOWN_LENGTH = 1500;
 const PROMPT = /^127\.0\.0\.1:\d+> /;
 const SKIP = "...";
 
@@ -161,10 +163,15 @@ export class Terminal {
     this.#shell.writeInput(`{ ${script}\n} < '${base}.in' > '${base}.out' 2>&1; echo "exit $? ${base};"\n`);
     const output = (): string => (existsSync(`${base}.out`) ? readFileSync(`${base}.out`, "utf8") : "");
     try {
-      await this.#shell.waitForOutput(` ${base};`, STEP_MS);
+      // `redis-cli --cluster reshard` waits for several fsyncs per slot, so only a silent command times out.
+      const hasEnded = (): boolean => this.#shell.output.includes(` ${base};`) || !this.#shell.isRunning;
+      while (!hasEnded()) {
+        const printed = output();
+        await eventually(() => hasEnded() || output() !== printed, STEP_MS, "more output, or the end");
+      }
       if (!this.#shell.output.includes(`exit 0 ${base};`)) throw new Error("the exit status is not 0");
     } catch (error) {
-      throw new Error(`$ ${command}\n${output()}${String(error)}`, { cause: error });
+      throw new Error(`$ ${command}\n${String(error)}\n${output().slice(-SHOWN_LENGTH)}`, { cause: error });
     }
     return `${base}.out`;
   }
