@@ -447,9 +447,10 @@ function updateBlocked(step: StepContext): void {
   state.status = isBlocked ? { kind: "blocked" } : SERVING;
   step.pending.health = true;
   step.do({ type: "listChanged" });
-  if (isBlocked)
-    step.log(
-      "warning",
-      "Serving no clients: a node of the in-sync list does not reply, and no majority of the masters has agreed to go on without it. If those masters are lost, run slotmesh recover.",
-    );
+  if (!isBlocked) return;
+  const obstacle =
+    state.saveError === undefined
+      ? "no majority of the masters has agreed to go on without it. If those masters are lost, run slotmesh recover."
+      : `this master cannot save a list without it: ${state.saveError}`;
+  step.log("warning", `Serving no clients: a node of the in-sync list does not reply, and ${obstacle}`);
 }

@@ -81,6 +81,22 @@ describe("a replica that fails", () => {
     expect(await writer.untilAcked(3000)).toBe("m0");
   });
 
+  bedScenario(
+    "blocks a master that cannot save nodes.conf, and the log says why",
+    layout(1, { appendonly: "no" }),
+    async (bed) => {
+      const writer = await SetWriter.start(bed);
+      const master = bed.server("m0");
+      master.mayFailOnDisk = true;
+      master.volume.capacityBytes = master.volume.usedBytes;
+      bed.kill("r0a");
+      await bed.until(() => bed.logged("m0", "cannot save a list without it").length > 0, LONG_MS);
+      expect(bed.logged("m0", "slotmesh recover")).toBeEmpty();
+      master.volume.capacityBytes = Infinity;
+      expect(await writer.untilAcked(3000)).toBe("m0");
+    },
+  );
+
   bedScenario("costs nothing if it is barred from failover", layout(1), async (bed) => {
     const writer = await SetWriter.start(bed);
     await bed.must("r0a", "CONFIG SET cluster-replica-no-failover yes");
