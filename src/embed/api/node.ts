@@ -101,7 +101,8 @@ export interface NodeHandle extends CommandsInDatabases {
   stop(): Promise<void>;
   /**
    * Starts the node again, with the same port, files and directives. A running node is stopped first.
-   * Resolves when the node serves clients. Rejects with an Error if the node cannot start, or if its cluster
+   * Resolves when the node answers requests. A cluster node replies CLUSTERDOWN until it has rejoined, so wait
+   * for that with `until("ok")`. Rejects with an Error if the node cannot start, or if its cluster
    * was stopped. Other slotmesh processes do not choose the port of a stopped node as a free port. After `stop` of
    * a single server, that protection lasts at most a minute. Under Deno, a single server has it only during `restart`.
    *
