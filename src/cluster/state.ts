@@ -61,7 +61,7 @@ export interface ReplicationFacts {
   readonly masterLinkUp: boolean;
   /** When the link to the master was last alive; 0 = never. */
   readonly masterLastSeenAtMs: number;
-  /** True if writes are paused after a `pauseWrites` effect and the last one has committed, so `offset` is final. */
+  /** True if writes are paused after a `pauseWrites` effect and no longer committing, so `offset` is final. */
   readonly writesPaused: boolean;
   /** Replica: true while a full sync is being loaded, replacing the previous data. */
   readonly isLoadingFullSync?: true;

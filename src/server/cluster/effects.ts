@@ -3,6 +3,7 @@
 import type { NodeEffect } from "../../cluster/bus/bus.ts";
 import type { ReplicationFacts } from "../../cluster/state.ts";
 import type { DataPosition } from "../../cluster/options.ts";
+import { steadyMs } from "../../io/clock.ts";
 import type { Log } from "../../io/serving/log.ts";
 import type { Cron } from "../base/cron.ts";
 import type { NodeRole } from "../base/role.ts";
@@ -47,6 +48,9 @@ const OWNERSHIP_EFFECTS: ReadonlySet<NodeEffect["type"]> = new Set([
 ]);
 
 export class ClusterEffects {
+  /** Until then, a manual failover waits for the last write to commit. Only the successor may be able to commit it. */
+  #commitDeadlineMs = 0;
+
   constructor(private readonly parts: EffectParts) {}
 
   execute(effect: Exclude<NodeEffect, { type: "resolve" }>, cluster: ClusterView): void {
@@ -80,8 +84,9 @@ export class ClusterEffects {
       case "pauseWrites":
         replication.master.leaveAmbiguousOffset();
         pauses.begin("failover", "write", Infinity);
+        this.#commitDeadlineMs = steadyMs() + cluster.state.options.manualFailoverTimeoutMs / 2;
         this.parts.slotMigrations.wake(); // the masters must vote for the replica, not for a slot transfer
-        return cluster.reportReplication(); // writes are paused, so the offset is final
+        return cluster.reportReplication(); // the offset may be final now
       case "exportedLastSlot":
         return replication.master.acks.onExportedAll();
       case "listChanged":
@@ -121,11 +126,12 @@ export class ClusterEffects {
     const indexes = role.isReplica ? state.indexes.buildState : undefined;
     // MIGRATE may still delete the keys in flight, and a running script may still write.
     const mayStillWrite = !migration.inFlight.isEmpty || scripting.busy !== undefined;
+    const mayStillCommit = master.acks.isCommitting && steadyMs() < this.#commitDeadlineMs;
     return {
       offset: replica.electionOffset,
       masterLinkUp: replica.machine.isOnline,
       masterLastSeenAtMs: replica.masterSeenAtMs,
-      writesPaused: pauses.areWritesPaused && !mayStillWrite && !master.acks.isCommitting,
+      writesPaused: pauses.areWritesPaused && !mayStillWrite && !mayStillCommit,
       ...(replica.isLoading && { isLoadingFullSync: true as const }),
       ...(indexes && { indexes }),
       session: state.hasHistory ? state.session : undefined,

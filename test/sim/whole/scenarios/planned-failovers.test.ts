@@ -1,6 +1,7 @@
 // The pause that writing clients see during a rolling restart: manual failovers of several shards at once, the
 // shutdown of the old masters, and the failovers back right after their restart.
 import { expect } from "bun:test";
+import { NO_REPLY } from "../connection.ts";
 import { SLOT_COUNT } from "../cluster.ts";
 import { shutDown } from "../steps.ts";
 import { bedScenario, keyIn, type Layout, longBedScenario, type Testbed } from "./support/testbed.ts";
@@ -127,3 +128,15 @@ bedScenario(
     await bed.until(() => bed.isMaster("r0a"), 20);
   },
 );
+
+bedScenario("a write that cannot commit does not prevent a failover", layout(3, 2, 2), async (bed) => {
+  const key = keyIn(0, "count");
+  await bed.must("m0", `INCR ${key}`);
+  bed.pause("r0b");
+  const reply = bed.server("m0").connect().call("INCR", key);
+  await bed.sim.sleep(10);
+  await bed.must("r0a", "CLUSTER FAILOVER");
+  await bed.until(() => bed.isMaster("r0a"), 3000);
+  expect(await reply).toBe(NO_REPLY);
+  bed.resume("r0b");
+});
