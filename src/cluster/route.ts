@@ -12,7 +12,7 @@ import type { ClusterState } from "./state.ts";
 /** The part of the cluster state that routing reads. */
 export interface RoutingState extends Pick<
   ClusterState,
-  "solo" | "ok" | "isCurrent" | "options" | "myself" | "nodes" | "status" | "shardIdOf"
+  "solo" | "ok" | "isCurrent" | "options" | "myself" | "nodes" | "status" | "areInOneShard"
 > {
   readonly slots: Pick<ClusterState["slots"], "owner" | "migrating" | "importing"> & {
     readonly leaving: { has(slot: number): boolean };
@@ -36,7 +36,7 @@ export function copyRoutingState(state: RoutingState): RoutingState {
     myself,
     nodes,
     status,
-    shardIdOf: (node) => state.shardIdOf(node),
+    areInOneShard: (a, b) => state.areInOneShard(a, b),
     slots: { owner: (slot) => owners[slot], migrating, importing, leaving },
   };
 }
