@@ -45,8 +45,8 @@ export class Faults {
   readonly #active: Promise<void>[] = [];
   /** The servers that have a disk fault. */
   readonly #badDisks = new Set<Server>();
-  /** The members of the shards whose master is rebooting. */
-  readonly #rebooting = new Set<Server>();
+  /** The shards whose master is rebooting. Nodes may join and leave them meanwhile. */
+  readonly #rebooting = new Set<readonly Server[]>();
   readonly counts = {
     clockSteps: 0,
     emptyNodes: 0,
@@ -136,7 +136,7 @@ export class Faults {
     if (this.#outage !== undefined) return true;
     const { crashes, guarantee, losesPower, outage } = this.profile;
     // A node reports the failure of an fsync only when it runs again.
-    if (!server.isRunning || this.#badDisks.has(server) || this.#rebooting.has(server)) return false;
+    if (!server.isRunning || this.#badDisks.has(server) || this.#isInRebootingShard(server)) return false;
     if (crashes === "none" && server.isMaster) return false;
     // The absent node could have the only disk with a write.
     if (outage === "permanent" && this.#depleted.has(server)) return false;
@@ -293,7 +293,7 @@ export class Faults {
 
   /** Prefers a connection to the client port, such as that of a replica, a migration or a search, to the many bus links. */
   async #silenceConnection(server: Server): Promise<void> {
-    if (this.#rebooting.has(server)) return;
+    if (this.#isInRebootingShard(server)) return;
     const sim = this.#sim;
     const all = [...sim.network.sockets].filter(
       ({ process, peer }) => process === server.process && peer.process !== sim.driver,
@@ -445,16 +445,16 @@ export class Faults {
     const hasAllWrites = (server: Server): boolean =>
       server !== master && server.node!.replication.offset === master.node!.replication.offset;
     const isDue = (): boolean =>
-      !this.#rebooting.has(master) && master.isMaster && isInSync() && shard.some(hasAllWrites);
+      !this.#isInRebootingShard(master) && master.isMaster && isInSync() && shard.some(hasAllWrites);
     await sim.poll(isDue, 500, 2);
     if (!isDue()) return;
     this.counts.quickReboots++;
-    for (const server of shard) this.#rebooting.add(server);
+    this.#rebooting.add(members);
     master.losePower();
     await sim.sleep(this.#someTimeUpTo(1500));
     this.#restart(master);
     await sim.until(`the shard of ${master.name} is in sync`, isInSync, 60_000, 100);
-    for (const server of shard) this.#rebooting.delete(server);
+    this.#rebooting.delete(members);
   }
 
   /** Where no node may crash, only a replica with an AOF is restarted. */
@@ -462,7 +462,7 @@ export class Faults {
     const { crashes } = this.profile;
     const mayStop =
       crashes === "none" ? !server.isMaster && hasAof(server) : crashes === "any" && !this.#isSpared(server);
-    if (!server.isRunning || !mayStop || this.#rebooting.has(server)) return;
+    if (!server.isRunning || !mayStop || this.#isInRebootingShard(server)) return;
     if (crashes === "any" && this.#random.chance(0.5)) await this.#requestShutdown(server);
     else server.shutDownNow();
     await this.#restartLater(server);
@@ -509,6 +509,10 @@ export class Faults {
   }
 
   onRestart: (server: Server) => void = () => {};
+
+  #isInRebootingShard(server: Server): boolean {
+    return this.#rebooting.has(this.cluster.shardOf(server));
+  }
 
   #hasOutage(shard: readonly Server[]): boolean {
     return shard.some((server) => server === this.absent);
