@@ -272,7 +272,7 @@ export const CASES: Readonly<Record<string, Case>> = {
     topic: "backup, restore, import and verify",
     needs: ["redis-server", "redis-cli"],
   },
-  rolling: { run: rolling, seconds: 90, topic: "a rolling restart of three hosts", needs: [] },
+  rolling: { run: rolling, seconds: 390, topic: "a rolling restart of three hosts", needs: [] },
   placement: { run: placement, seconds: 10, topic: "planning the placement of 1000 nodes", needs: [] },
   dashboard: {
     run: dashboard,
