@@ -159,14 +159,16 @@ export class JudgedCluster {
     const { cluster } = this;
     const owner = newestClaimant(cluster, SLOT);
     if (owner === undefined) return "no node owns the slot";
-    const { key } = this.judge.probe.newestAcked!;
-    if (!hasKey(owner, key)) return `${owner.name} lacks the newest write`;
+    // With `cluster-write-acks`, a shard that has lost all copies of a write may be unable to accept a newer one.
+    const newest = this.judge.durability.required.at(-1);
+    const lacksNewest = (server: Server): boolean => newest !== undefined && !hasKey(server, newest.key);
+    if (lacksNewest(owner)) return `${owner.name} lacks the newest write`;
     for (const server of cluster.servers.filter(({ isRunning }) => isRunning)) {
       if (ownerIdOf(server, SLOT) !== owner.id)
         return `${server.name} does not know that ${owner.name} owns the slot`;
       if (server === owner || !cluster.shardOf(owner).includes(server)) continue;
       if (server.isMaster) return `${server.name} is a second master in the shard of ${owner.name}`;
-      if (!hasKey(server, key)) return `${server.name} has not caught up with ${owner.name}`;
+      if (lacksNewest(server)) return `${server.name} has not caught up with ${owner.name}`;
     }
     return undefined;
   }

@@ -77,3 +77,15 @@ test.each([
   },
   TEST_TIMEOUT_MS,
 );
+
+test(
+  "a shard has recovered without a write whose copies were all destroyed",
+  () => {
+    const sequence = "bar:n2,forget:n2,old:n1,bar:n3,lose:n3";
+    const { single } = parseOptions(
+      `--seed 1221956705 --configuration acks --size 3 --sequence ${sequence}`.split(" "),
+    );
+    expect(runJob(single!).failure).toBeUndefined();
+  },
+  TEST_TIMEOUT_MS,
+);
