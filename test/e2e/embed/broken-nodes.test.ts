@@ -287,11 +287,12 @@ test("failover() and fill() reject immediately on a paused node", async () => {
 test("a server that is killed at any point during startup can be restarted", async () => {
   const server = await started(startServer());
   for (let iterations = 0, hasStarted = false; !hasStarted; iterations++) {
-    const start = server.restart().then(() => (hasStarted = true));
+    // A kill while the node loads its data rejects the restart before `kill` resolves.
+    const start = Promise.allSettled([server.restart().then(() => (hasStarted = true))]);
     for (let iteration = 0; iteration < iterations; iteration++) await setImmediate();
     const startedBeforeKill: boolean = hasStarted;
     await server.kill();
-    await start.catch(() => {});
+    await start;
     hasStarted = startedBeforeKill;
   }
   await expect(Client.open(server.port)).rejects.toThrow();
