@@ -1,6 +1,7 @@
 // Handlers for the CLUSTER subcommands that change cluster state, and for ASKING, READONLY and READWRITE. The
 // subcommands are parsed by cluster/requests/request.ts and executed by the cluster state machine. Read-only
 // subcommands are in info.ts.
+import { isForeign } from "../../cluster/node.ts";
 import { UNFILLED } from "../../cluster/slot-table.ts";
 import { isRefusal, parseRequest } from "../../cluster/requests/request.ts";
 import type { Args } from "../../engine/args.ts";
@@ -71,7 +72,9 @@ export function failover(ctx: Context, args: Args, reply: Reply): void {
 
 function mayLackVectorUpdates(ctx: Context): boolean {
   const { state } = clusterOf(ctx);
-  const isReplicaOfRedis = state.masterOf(state.myself)?.dialect === "redis";
+  const master = state.masterOf(state.myself);
+  // Redis 8 looks like Redis 7.0 in its first heartbeats. No other foreign dialect has vector sets.
+  const isReplicaOfRedis = master !== undefined && isForeign(master) && master.dialect !== "slotmesh";
   return isReplicaOfRedis && ctx.rdb.kindCounts(VECTOR_SET_TYPE.name).existing > 0;
 }
 
