@@ -163,10 +163,12 @@ test.skipIf(!hasPeer("redis") || subjectIsRedis())(
   "a replica of Redis refuses a planned failover while it has vector sets",
   async () => {
     const config = ["cluster-enabled yes", ...PROMPT_REPLICATION];
-    const theirs = await startPeer(scope, "redis", { "cluster-ping-interval": 100 }, { config });
+    const theirs = await startPeer(scope, "redis", {}, { config });
     const ours = await startSlotmesh(scope, {}, { config });
     const [master, replica] = [await theirs.connect(), await ours.connect()];
     await master.ok("CLUSTER", "ADDSLOTSRANGE", 0, 16_383);
+    // The failover is to follow the first heartbeats closely, before they have shown the master's version.
+    await eventually(async () => (await master.text("CLUSTER", "INFO")).includes("cluster_state:ok"));
     await replica.ok("CLUSTER", "MEET", "127.0.0.1", theirs.port);
     const masterId = await master.text("CLUSTER", "MYID");
     await eventually(async () => (await replica.ask("CLUSTER", "REPLICATE", masterId)) === "OK");
